@@ -56,6 +56,7 @@ type SandboxClassSpec struct {
 	User              *ClassUser
 	UserNamespace     UserNamespaceMode
 	WorkingDir        string
+	Hostname          string
 	Ports             []ClassPort
 	ToolServer        *ToolServer
 	GatewayOnly       bool
@@ -110,6 +111,8 @@ type ToolServer struct {
 	DefaultTimeoutSeconds int32
 	PublicPreviews        bool
 	PreviewAddress        PreviewAddress
+	RemoveStaleLocks      bool
+	GitBaseline           bool
 }
 
 type PreviewAddress string

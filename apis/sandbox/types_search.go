@@ -26,11 +26,26 @@ type SandboxSearchSpec struct {
 	OldestFirst  bool
 	Limit        int32
 	Continue     string
+	Declared     bool
 }
 
 type SandboxSearchStatus struct {
-	Items    []SandboxInfo
-	Continue string
+	Items       []SandboxInfo
+	Continue    string
+	WithinLimit bool
+	Declared    []DeclaredSandbox
+}
+
+type DeclaredSandbox struct {
+	Name      string
+	CreatedAt metav1.Time
+	SandboxSize
+}
+
+type SandboxSize struct {
+	CPU    *resource.Quantity
+	Memory *resource.Quantity
+	Disk   *resource.Quantity
 }
 
 type SandboxState string

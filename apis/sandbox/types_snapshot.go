@@ -84,6 +84,7 @@ type SnapshotInfo struct {
 	Bytes     int64
 	CreatedAt metav1.MicroTime
 	ExpiresAt *metav1.Time
+	SandboxSize
 }
 
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object

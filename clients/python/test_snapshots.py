@@ -99,7 +99,7 @@ class Snapshots(Case):
             Sandbox.delete_snapshot("agent", snapshot, client=self.client)
 
         for call, option, values in [
-            (self.source.snapshot, "name", ["", "a b", "snap-1", "-a", "a\n", "a" * 129, 1]),
+            (self.source.snapshot, "name", ["", "a b", "snap-" + "a" * 20, "-a", "a\n", "a" * 129, 1]),
             (self.source.snapshot, "keep", ["yes"]), (self.source.snapshot, "on_progress", ["print"]),
             (self.source.fork, "count", [0, 101, 1.5, "2", True, None]), (self.source.fork, "fail_on_loss", ["yes"]),
             (self.source.fork, "on_progress", ["print"]), (self.create, "snapshot", ["", "a/b", 1]),

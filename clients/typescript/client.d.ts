@@ -6,6 +6,7 @@
  * @property {string} [tokenFile] A file with the token. It is read again whenever the token is needed.
  * @property {string} [namespace] The namespace of the runtimes.
  * @property {string} [caFile] A PEM file with the certificate authorities to trust, in place of Node's own.
+ * @property {string} [proxy] The URL of an HTTP proxy through which the gateway is reached. "" means none.
  */
 /** A gateway, a credential for it, and the connections to it. Give it to Sandbox.create, connect or list. */
 export class Client {
@@ -50,4 +51,8 @@ export type ClientOptions = {
      * A PEM file with the certificate authorities to trust, in place of Node's own.
      */
     caFile?: string | undefined;
+    /**
+     * The URL of an HTTP proxy through which the gateway is reached. "" means none.
+     */
+    proxy?: string | undefined;
 };

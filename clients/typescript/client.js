@@ -11,6 +11,7 @@ import { Transport, transports } from "./transport.js";
  * @property {string} [tokenFile] A file with the token. It is read again whenever the token is needed.
  * @property {string} [namespace] The namespace of the runtimes.
  * @property {string} [caFile] A PEM file with the certificate authorities to trust, in place of Node's own.
+ * @property {string} [proxy] The URL of an HTTP proxy through which the gateway is reached. "" means none.
  */
 
 /** A gateway, a credential for it, and the connections to it. Give it to Sandbox.create, connect or list. */
@@ -20,7 +21,7 @@ export class Client {
 
   /** @param {ClientOptions} [options] */
   constructor(options = {}) {
-    const { token, tokenFile } = checked(options, "url token tokenFile namespace caFile");
+    const { token, tokenFile } = checked(options, "url token tokenFile namespace caFile proxy");
     if (token !== undefined && tokenFile !== undefined) throw new TypeError("give either token or tokenFile, not both");
     this.#transport = new Transport(new Settings(options));
     transports.set(this, this.#transport);
@@ -33,7 +34,7 @@ export class Client {
    */
   static async fromKubeconfig(options = {}) {
     const { url, token, namespace, stop } = await startPlugin(checked(options, "kubeconfig context namespace"));
-    const client = new Client({ url, token, namespace });
+    const client = new Client({ url, token, namespace, proxy: "" });
     client.#stopPlugin = stop;
     return client;
   }

@@ -1,12 +1,13 @@
 /** @param {any} front @param {string} code @param {CodeOptions} options @returns {Promise<Execution>} */
 export function runCode(front: any, code: string, options: CodeOptions): Promise<Execution>;
-/** The contexts of a sandbox, by their IDs. Each is a Python process of its own. The one with the ID "default" always exists. */
+/** The contexts of a sandbox, by their IDs. Each is a process of its own. The one with the ID "default" always exists. */
 export class CodeContexts {
     /** @param {any} front */
     constructor(front: any);
-    /** @param {{cwd?: string}} [options] @returns {Promise<string>} */
+    /** @param {{cwd?: string, language?: string}} [options] @returns {Promise<string>} */
     create(options?: {
         cwd?: string;
+        language?: string;
     }): Promise<string>;
     /** @returns {Promise<string[]>} */
     list(): Promise<string[]>;
@@ -61,11 +62,11 @@ export type Execution = {
 };
 export type CodeOptions = {
     /**
-     * The ID of a context. The default is "default".
+     * The ID of a context. Each language has a default one.
      */
     context?: string | undefined;
     /**
-     * Only "python" is supported.
+     * python, bash, javascript or typescript. The default is the context's, or python.
      */
     language?: string | undefined;
     /**

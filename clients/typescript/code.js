@@ -1,4 +1,4 @@
-// Python code in contexts that keep their state.
+// Code in contexts that keep their state.
 import { SandboxError } from "./errors.js";
 import { interrupted } from "./gateway.js";
 import { checked, milliseconds } from "./options.js";
@@ -32,8 +32,8 @@ const maxResultBytes = 64 << 20;
  */
 /**
  * @typedef {object} CodeOptions
- * @property {string} [context] The ID of a context. The default is "default".
- * @property {string} [language] Only "python" is supported.
+ * @property {string} [context] The ID of a context. Each language has a default one.
+ * @property {string} [language] python, bash, javascript or typescript. The default is the context's, or python.
  * @property {Record<string, string>} [envs] Variables for this code only.
  * @property {number} [timeout] After how many seconds the code is interrupted. The default is 60, and 0 means never.
  * @property {(text: string) => unknown} [onStdout]
@@ -60,13 +60,13 @@ export async function runCode(front, code, options) {
   const [stdout, stderr] = [new Tail(), new Tail()];
   const results = [];
   let error;
-  let notice;
+  let notice = "";
   let size = 0;
   let ended = false;
   try {
     for await (const event of response.lines()) {
       if (event.notice) {
-        notice = event.notice;
+        notice = notice ? `${notice} ${event.notice}` : event.notice;
       } else if (event.type === "stdout" || event.type === "stderr") {
         (event.type === "stdout" ? stdout : stderr).add(Buffer.from(event.text));
         await (event.type === "stdout" ? onStdout : onStderr)?.(event.text);
@@ -89,7 +89,7 @@ export async function runCode(front, code, options) {
   return { results, text, stdout: stdout.text(), stderr: stderr.text(), error, truncated, ...(notice && { notice }) };
 }
 
-/** The contexts of a sandbox, by their IDs. Each is a Python process of its own. The one with the ID "default" always exists. */
+/** The contexts of a sandbox, by their IDs. Each is a process of its own. The one with the ID "default" always exists. */
 export class CodeContexts {
   #front;
 
@@ -98,9 +98,9 @@ export class CodeContexts {
     this.#front = front;
   }
 
-  /** @param {{cwd?: string}} [options] @returns {Promise<string>} */
+  /** @param {{cwd?: string, language?: string}} [options] @returns {Promise<string>} */
   async create(options = {}) {
-    return (await this.#request("POST", "/contexts", JSON.stringify(checked(options, "cwd")))).id;
+    return (await this.#request("POST", "/contexts", JSON.stringify(checked(options, "cwd language")))).id;
   }
 
   /** @returns {Promise<string[]>} */

@@ -277,7 +277,7 @@ export class Sandbox {
      * any other those of its workspace. If the snapshot fails, this throws SnapshotFailed, and the sandbox keeps running.
      */
     suspend(): Promise<void>;
-    /** Runs Python code, once. Its variables stay for later code. @param {string} code @param {CodeOptions} [options] */
+    /** Runs code, once. Its variables stay for later code. @param {string} code @param {CodeOptions} [options] */
     runCode(code: string, options?: CodeOptions): Promise<import("./code.js").Execution>;
     /** Returns the headers that an MCP client must send to mcpUrl. They hold the current token, which expires. */
     mcpHeaders(): {

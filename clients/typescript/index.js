@@ -417,7 +417,7 @@ export class Sandbox {
     this.#front.forgetToken();
   }
 
-  /** Runs Python code, once. Its variables stay for later code. @param {string} code @param {CodeOptions} [options] */
+  /** Runs code, once. Its variables stay for later code. @param {string} code @param {CodeOptions} [options] */
   runCode(code, options = {}) {
     return runCode(this.#front, code, options);
   }

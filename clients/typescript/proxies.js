@@ -6,7 +6,8 @@ const remedies = [
   [[413], `raise its limit on request bodies ${chart}`],
   [[408, 499, 504], `raise its timeouts ${chart}`],
   [[502, 503], `check that the gateway is ready, and raise the proxy's timeouts ${chart}`],
-  [[401, 403, 407], "have it pass requests on without a sign-in or a filter of its own"],
+  [[407], "give its user and password in OMNIA_SANDBOX_PROXY or the Client's proxy"],
+  [[401, 403], "have it pass requests on without a sign-in or a filter of its own"],
 ];
 const otherRemedy = "check the scheme and the host in OMNIA_SANDBOX_GATEWAY or a Client's url, and the proxy's routes";
 

@@ -25,6 +25,16 @@ export class Settings {
     this.#given = { ...given };
     /** The option or variable that holds the gateway's URL, for messages. */
     this.urlSetting = given.url === undefined ? "OMNIA_SANDBOX_GATEWAY" : "the Client's url";
+    this.proxySetting = given.proxy === undefined ? "OMNIA_SANDBOX_PROXY" : "the Client's proxy";
+  }
+
+  /** Returns the proxy through which the gateway is reached, if there is one. */
+  proxy() {
+    const text = this.#given.proxy ?? process.env.OMNIA_SANDBOX_PROXY;
+    if (!text) return undefined;
+    if (/^\s*https?:\/\/[^/?#]+\/?\s*$/i.test(text) && URL.canParse(text)) return new URL(text);
+    // The message leaves the text out, because that may have a password.
+    throw misconfigured(`${this.proxySetting} is not valid: give a URL like http://proxy.example.com:3128`);
   }
 
   /** Returns the certificates to trust in place of Node's own, if there are any. */

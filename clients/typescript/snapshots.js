@@ -8,6 +8,7 @@ import { NotReady, SandboxError, SnapshotFailed } from "./errors.js";
 import { wrongOption } from "./options.js";
 import { inFlightSeconds, isPassing, Wait } from "./wait.js";
 
+const idPattern = /^snap-[a-z2-7]{20}$/;
 const namePattern = /^[A-Za-z0-9][\w.:-]{0,127}$/;
 // How long the gateway holds a request before it reports the progress.
 const pollSeconds = 2;
@@ -39,8 +40,8 @@ function snapshotOf({ id, name, bytes, origin, image, createdAt, expiresAt }) {
 
 /** @param {unknown} name */
 export function checkName(name) {
-  if (name === undefined || (typeof name === "string" && namePattern.test(name) && !name.startsWith("snap-"))) return;
-  const remedy = 'at most 128 letters, digits, "_", ".", ":" and "-", beginning with a letter or digit but not "snap-"';
+  if (name === undefined || (typeof name === "string" && namePattern.test(name) && !idPattern.test(name))) return;
+  const remedy = 'at most 128 letters, digits, "_", ".", ":" and "-", beginning with a letter or digit, and not an ID';
   throw wrongOption("name", name, remedy);
 }
 

@@ -52,7 +52,8 @@ const bodies = (action) => sent(action).map(({ body }) => JSON.parse(body));
 
 test("a wrong argument is named before any request", async () => {
   for (const [option, call, values] of [
-    ["name", (name) => source.snapshot(name), ["", "a b", "snap-1", "-a", "a\n", "a".repeat(129), 1, { name: "a" }]],
+    ["name", (name) => source.snapshot(name), ["", "a b", "-a", "a\n", "a".repeat(129), 1, { name: "a" }]],
+    ["name", (name) => source.snapshot(name), [`snap-${"a".repeat(20)}`]],
     ["keep", (keep) => source.snapshot("a", { keep }), ["yes"]],
     ["onProgress", (onProgress) => source.snapshot("a", { onProgress }), ["log"]],
     ["count", (count) => source.fork(count), [0, 101, 1.5, "2", null, { count: 2 }]],

@@ -6,6 +6,7 @@ import { Readable } from "node:stream";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { errorFor, interrupted } from "./gateway.js";
 import { misconfigured, Settings } from "./settings.js";
+import { requestTo, tunnelAgent } from "./tunnel.js";
 
 const connectMs = 10_000;
 // Streams have a message at least every 30 seconds, so a connection that is silent for this long is dead.
@@ -28,8 +29,8 @@ export const isWhole = (body) => body === undefined || typeof body === "string" 
 /** The connections of one Client. Idle ones do not keep a program from exiting. */
 export class Transport {
   #plain = new http.Agent(agentOptions);
-  /** @type {https.Agent | undefined} */
-  #secure;
+  /** By the proxy that they tunnel through, if any. @type {Map<string | undefined, https.Agent>} */
+  #secure = new Map();
   #closed = false;
 
   /** @param {Settings} settings */
@@ -44,12 +45,19 @@ export class Transport {
    */
   async send(method, url, request) {
     const { headers, body, signal, idempotent } = request;
-    const secure = url.startsWith("https:");
-    const agent = secure ? this.#secureAgent() : this.#plain;
+    const proxy = this.settings.proxy();
+    // Many proxies allow a tunnel only to the port of HTTPS, so they get any other request to forward.
+    const forwarder = url.startsWith("https:") ? undefined : proxy;
+    const secure = (forwarder?.href ?? url).startsWith("https:");
+    const agent = secure ? this.#secureAgent(forwarder ? undefined : proxy) : this.#plain;
     await dropStaleConnections(agent);
     signal?.throwIfAborted();
     if (this.#closed) throw misconfigured("the Client is closed: close it after its sandboxes have been released");
-    const outgoing = (secure ? https : http).request(url, { method, headers, agent, timeout: connectMs });
+    const options = { method, headers, agent, timeout: connectMs };
+    const outgoing = forwarder
+      ? requestTo(forwarder, new URL(url).host, { ...options, path: new URL(url).href })
+      : (secure ? https : http).request(url, options);
+    if (forwarder) outgoing.shouldKeepAlive = false; // Some proxies forward only one request, and do not say so.
     // With the option signal, an abort after the response has arrived can be an uncaught error of its socket.
     const cancel = () => outgoing.destroy();
     signal?.addEventListener("abort", cancel);
@@ -61,7 +69,7 @@ export class Transport {
     };
     outgoing.on("socket", (socket) => {
       if (outgoing.reusedSocket) onConnect();
-      else socket.once(secure ? "secureConnect" : "connect", onConnect);
+      else socket.setTimeout(connectMs).once(secure ? "secureConnect" : "connect", onConnect);
     });
     outgoing.on("timeout", () => outgoing.destroy(new Error("timed out")));
 
@@ -77,21 +85,33 @@ export class Transport {
   close() {
     this.#closed = true;
     this.#plain.destroy();
-    this.#secure?.destroy();
+    for (const agent of this.#secure.values()) agent.destroy();
   }
 
-  #secureAgent() {
-    this.#secure ??= new https.Agent({ ...agentOptions, ca: this.settings.ca() });
-    return this.#secure;
+  /** @param {URL} [proxy] */
+  #secureAgent(proxy) {
+    let agent = this.#secure.get(proxy?.href);
+    if (!agent) {
+      const options = { ...agentOptions, ca: this.settings.ca() };
+      agent = proxy ? tunnelAgent(proxy, options, connectMs) : new https.Agent(options);
+      this.#secure.set(proxy?.href, agent);
+    }
+    return agent;
   }
 
   /** @param {string} url @param {NodeJS.ErrnoException} cause */
   #connectError(url, cause) {
-    const untrusted = /CERT|UNABLE_TO_VERIFY/.test(cause.code ?? "");
-    const reason = untrusted || cause.code === "ENOTFOUND" ? "Configuration" : "Unreachable";
-    const remedy = `check ${this.settings.urlSetting}${untrusted ? ", and caFile or NODE_EXTRA_CA_CERTS" : ""}`;
-    const problem = cause.message || cause.code;
-    return errorFor(reason, `connecting to the gateway at ${new URL(url).host}: ${problem}; ${remedy}`, { cause });
+    const { code = "" } = cause;
+    const untrusted = /CERT|UNABLE_TO_VERIFY/.test(code);
+    const reason = untrusted || ["ENOTFOUND", "PROXY_REFUSED"].includes(code) ? "Configuration" : "Unreachable";
+    let route = `connecting to the gateway at ${new URL(url).host}`;
+    let remedy = `check ${this.settings.urlSetting}${untrusted ? ", and caFile or NODE_EXTRA_CA_CERTS" : ""}`;
+    const proxy = this.settings.proxy();
+    if (proxy) {
+      route += ` through the proxy ${proxy.origin}`;
+      remedy += `, and ${this.settings.proxySetting}`;
+    }
+    return errorFor(reason, `${route}: ${cause.message || code}; ${remedy}`, { cause });
   }
 }
 

@@ -46,6 +46,9 @@ func serveCommand(flags *flag.FlagSet) func() error {
 		return nil
 	})
 	flags.BoolVar(&o.AwaitSnapshot, "await-snapshot", false, "hold requests until a snapshot has been restored")
+	flags.BoolVar(&o.RemoveStaleLocks, "remove-stale-locks", false,
+		"remove pid files and the locks of X servers after a snapshot has been restored")
+	flags.StringVar(&o.GitBaseline, "git-baseline", "", "folder to turn into a git repository, unless it is one")
 	return func() error {
 		if o.FullRoot && !isSet(flags, "workdir") {
 			o.Workdir = ""

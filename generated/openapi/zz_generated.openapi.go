@@ -76,6 +76,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.Credential{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_Credential(ref),
 		v1alpha1.Declaration{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_Declaration(ref),
 		v1alpha1.DeclaredMount{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_DeclaredMount(ref),
+		v1alpha1.DeclaredSandbox{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_DeclaredSandbox(ref),
 		v1alpha1.DeploymentRecord{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_DeploymentRecord(ref),
 		v1alpha1.Disruption{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_Disruption(ref),
 		v1alpha1.Dockerfile{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_Dockerfile(ref),
@@ -152,6 +153,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.SandboxSearchSpec{}.OpenAPIModelName():                schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSearchSpec(ref),
 		v1alpha1.SandboxSearchStatus{}.OpenAPIModelName():              schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSearchStatus(ref),
 		v1alpha1.SandboxSettings{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSettings(ref),
+		v1alpha1.SandboxSize{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSize(ref),
 		v1alpha1.SandboxSnapshot{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSnapshot(ref),
 		v1alpha1.SandboxSnapshotList{}.OpenAPIModelName():              schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSnapshotList(ref),
 		v1alpha1.SandboxSnapshotSpec{}.OpenAPIModelName():              schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSnapshotSpec(ref),
@@ -2855,6 +2857,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 							Format:      "",
 						},
 					},
+					"hostname": {
+						SchemaProps: spec.SchemaProps{
+							Description: "hostname is the host name of all the class's pods, a DNS label. Defaults to each pod's name, which changes at a resume. Programs such as Chromium refuse files that they have locked under another name.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
 					"ports": {
 						VendorExtensible: spec.VendorExtensible{
 							Extensions: spec.Extensions{
@@ -3781,6 +3790,54 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_DeclaredMount(ref common.Refer
 				Required: []string{"role"},
 			},
 		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_DeclaredSandbox(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "DeclaredSandbox is a sandbox that a ToolRegistry offers, with the size of its class.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"name": {
+						SchemaProps: spec.SchemaProps{
+							Description: "name is its name in the ToolRegistry.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"createdAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "createdAt is when the ToolRegistry was created.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"cpu": {
+						SchemaProps: spec.SchemaProps{
+							Description: "cpu is the CPU limit, if one is set.",
+							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
+						},
+					},
+					"memory": {
+						SchemaProps: spec.SchemaProps{
+							Description: "memory is the memory limit, if one is set.",
+							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
+						},
+					},
+					"disk": {
+						SchemaProps: spec.SchemaProps{
+							Description: "disk is the ephemeral storage limit, if one is set.",
+							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"name", "createdAt"},
+			},
+		},
+		Dependencies: []string{
+			resource.Quantity{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
 	}
 }
 
@@ -7025,6 +7082,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 							Format:      "",
 						},
 					},
+					"hostname": {
+						SchemaProps: spec.SchemaProps{
+							Description: "hostname is the host name of all the class's pods, a DNS label. Defaults to each pod's name, which changes at a resume. Programs such as Chromium refuse files that they have locked under another name.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
 					"ports": {
 						VendorExtensible: spec.VendorExtensible{
 							Extensions: spec.Extensions{
@@ -8896,6 +8960,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSearchSpec(ref common.R
 							Format:      "",
 						},
 					},
+					"declared": {
+						SchemaProps: spec.SchemaProps{
+							Description: "declared asks for status.declared instead of status.items.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 				},
 				Required: []string{"agentRuntime"},
 			},
@@ -8937,11 +9008,36 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSearchStatus(ref common
 							Format:      "",
 						},
 					},
+					"withinLimit": {
+						SchemaProps: spec.SchemaProps{
+							Description: "withinLimit answers a search by uid. It is true unless the claim is queued and must wait for a sandbox that is still in use. A queued claim within the limit waits only for pods that are being removed.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"declared": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "declared are the sandboxes of the runtime's ToolRegistry, if spec.declared asks for them.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.DeclaredSandbox{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
 				},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.SandboxInfo{}.OpenAPIModelName()},
+			v1alpha1.DeclaredSandbox{}.OpenAPIModelName(), v1alpha1.SandboxInfo{}.OpenAPIModelName()},
 	}
 }
 
@@ -9052,6 +9148,39 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSettings(ref common.Ref
 					"sharedMemory": {
 						SchemaProps: spec.SchemaProps{
 							Description: "sharedMemory is the size of /dev/shm, whose content counts against the memory limit. The class must have fullRoot. A fork inherits it, and a snapshot does not.",
+							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
+						},
+					},
+				},
+			},
+		},
+		Dependencies: []string{
+			resource.Quantity{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSize(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxSize holds the limits that a new sandbox gets.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"cpu": {
+						SchemaProps: spec.SchemaProps{
+							Description: "cpu is the CPU limit, if one is set.",
+							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
+						},
+					},
+					"memory": {
+						SchemaProps: spec.SchemaProps{
+							Description: "memory is the memory limit, if one is set.",
+							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
+						},
+					},
+					"disk": {
+						SchemaProps: spec.SchemaProps{
+							Description: "disk is the ephemeral storage limit, if one is set.",
 							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
 						},
 					},
@@ -10813,12 +10942,30 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotInfo(ref common.Refere
 							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
 						},
 					},
+					"cpu": {
+						SchemaProps: spec.SchemaProps{
+							Description: "cpu is the CPU limit, if one is set.",
+							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
+						},
+					},
+					"memory": {
+						SchemaProps: spec.SchemaProps{
+							Description: "memory is the memory limit, if one is set.",
+							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
+						},
+					},
+					"disk": {
+						SchemaProps: spec.SchemaProps{
+							Description: "disk is the ephemeral storage limit, if one is set.",
+							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
+						},
+					},
 				},
 				Required: []string{"id", "phase", "origin", "image", "bytes", "createdAt"},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.SnapshotOrigin{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
+			v1alpha1.SnapshotOrigin{}.OpenAPIModelName(), resource.Quantity{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
 	}
 }
 
@@ -11238,7 +11385,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotTakeSpec(ref common.Re
 					},
 					"name": {
 						SchemaProps: spec.SchemaProps{
-							Description: "name names the snapshot: at most 128 letters, digits, '_', '.', ':' and '-', beginning with a letter or a digit but not with \"snap-\". Once the snapshot is Ready, it replaces the runtime's earlier snapshot of this name.",
+							Description: "name names the snapshot: at most 128 letters, digits, '_', '.', ':' and '-', beginning with a letter or a digit. It may not have the form of an ID. Once the snapshot is Ready, it replaces the runtime's earlier one of this name.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -11620,6 +11767,20 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ToolServer(ref common.Referenc
 						SchemaProps: spec.SchemaProps{
 							Description: "previewAddress is the address that a web application sees in the requests of a preview: Localhost or Forwarded. Defaults to Forwarded.",
 							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"removeStaleLocks": {
+						SchemaProps: spec.SchemaProps{
+							Description: "removeStaleLocks removes the pid files below /run, and the locks of X servers in /tmp, whenever a snapshot has been restored. Servers then start as they do after a reboot.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"gitBaseline": {
+						SchemaProps: spec.SchemaProps{
+							Description: "gitBaseline turns a sandbox's copy of a project into a git repository with one commit, so that git status and git diff show the agent's changes. It has no effect if the image lacks git, or the project has a .git.",
+							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},

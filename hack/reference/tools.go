@@ -15,8 +15,8 @@ const toolsIntro = "# MCP tool reference\n\n" +
 	"sandbox.\n\n"
 
 const toolServerIntro = "A class with `toolServer` has these tools; see [Clients](../use/clients.md).\n" +
-	"`run_code` is listed only if the image has Python. The shell, working directory, user and limits in the\n" +
-	"descriptions depend on the class. The ones below are examples."
+	"`run_code` is listed only if the image has Python, bash or Node.js. The languages, shell,\n" +
+	"working directory, user and limits in the descriptions depend on the class. The ones below are examples."
 
 const browserIntro = "A class that runs the image `sandbox-browser` has these tools; see\n" +
 	"[Enrolment](../use/enrolment.md)."

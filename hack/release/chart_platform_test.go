@@ -55,6 +55,15 @@ func TestChart_IngressAndHTTPRoute_LeadToTheGatewaysMCPPort(t *testing.T) {
 	})
 }
 
+func TestChart_IngressWithOnlyADomain_HasTheHostsOfE2BsSDKs(t *testing.T) {
+	const spec = "Ingress/sandbox-system/sandbox-gateway.spec."
+	got := fields(t, render(t, packed(t, ""),
+		"--set gateway.ingress.enabled=true,gateway.previews.domain=example.net,gateway.previews.tlsSecret=tls"))
+	assert.Equal(t, "*.example.net", got[spec+"rules.0.host"])
+	assert.Equal(t, "*.example.net", got[spec+"tls.0.hosts.0"])
+	assert.NotContains(t, got, spec+"rules.1.host")
+}
+
 func TestChart_BindAuthenticatedOff_NoBindingNamesThatGroup(t *testing.T) {
 	got := fields(t, render(t, packed(t, ""), "--set bindAuthenticated=false"))
 	assert.Contains(t, got, "RoleBinding/sandbox-system/omnia-sandboxes:network-reader.subjects.system:serviceaccounts.name")

@@ -140,7 +140,7 @@ func (s *scanner) visit(ctx context.Context, d dir, name, p string, moved bool) 
 	moved = moved || n.mayHaveMoved(base)
 	switch {
 	case isGit(name):
-		if gitFingerprint(ctx, d, name) == base.Sum {
+		if isUnusedBaseline(n) || gitFingerprint(ctx, d, name) == base.Sum {
 			return nil
 		}
 		return errGit

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/gitbaseline"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 )
 
@@ -119,6 +120,17 @@ func splitTarget(target string) (up string, down []string) {
 		up = path.Join(up, down[0])
 	}
 	return up, down
+}
+
+// isUnusedBaseline reports whether the tool server has made a repository, and it has none of the agent's commits.
+func isUnusedBaseline(repository node) (unused bool) {
+	_ = repository.inside(func(d dir) error { // if this fails, it is listed as skipped
+		marker, markerErr := d.find(gitbaseline.Marker)
+		reflog, reflogErr := d.find("logs")
+		unused = markerErr == nil && reflogErr == nil && marker.Kind == kindFile && reflog.Kind == kindNone
+		return nil
+	})
+	return unused
 }
 
 // gitFingerprint changes when an agent commits, or edits hooks or configuration, but not when it only looks at the repository. It decides

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"k8s.io/utils/clock"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/e2b"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/edge"
@@ -101,11 +102,18 @@ func (g *Gateway) Handler(authenticate Authenticate, maxCalls int) http.Handler 
 	})
 	api := http.NewCrossOriginProtection().Handler(mux)
 	previews := edge.Counted(streaming.ServePreview)
+	e2bHosts := http.NewServeMux()
+	streaming.Register(e2bHosts)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if _, isPreview := g.Previews.TargetOf(r.Host); isPreview {
+		target, ofSandbox := g.Previews.TargetOf(r.Host)
+		if ofSandbox && !v1alpha1.IsE2BPort(target.Port) {
 			previews.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("Cache-Control", "no-store") // a shared cache does not know that our headers are credentials
+		if ofSandbox {
+			e2bHosts.ServeHTTP(w, r)
 		} else {
-			w.Header().Set("Cache-Control", "no-store") // a shared cache does not know that our headers are credentials
 			api.ServeHTTP(w, r)
 		}
 	})

@@ -120,22 +120,36 @@ func TestStream_ThatBreaksOff_IsNotTakenForWhole(t *testing.T) {
 	})
 }
 
-func TestStream_WhoseSandboxEnds_IsNotTakenForWhole(t *testing.T) {
+// readWhileEnding reads a stream whose sandbox ends after it has sent this.
+func readWhileEnding(t *testing.T, sent string, headers ...string) ([]byte, error) {
 	w := streamsWorld(t, func(out http.ResponseWriter, r *http.Request) {
-		fmt.Fprint(out, "a part")
+		out.Header().Set("Content-Type", connectStream)
+		fmt.Fprint(out, sent)
 		assert.NoError(t, http.NewResponseController(out).Flush())
 		<-r.Context().Done()
 	})
-	answer, err := w.open(http.MethodGet, "/files", "", "X-Access-Token", sandboxToken)
+	headers = append(headers, "X-Access-Token", sandboxToken)
+	answer, err := w.open(http.MethodPost, "/process.Process/Start", "", headers...)
 	require.NoError(t, err)
 	defer func() { _ = answer.Body.Close() }()
 
 	w.with(func() { w.refusals["touch"] = apierrors.NewNotFound(v1alpha1.Resource("sandboxclaims"), "claim") })
 	require.Eventually(t, w.clock.HasWaiters, patience, time.Millisecond)
 	w.clock.Step(time.Minute)
+	return io.ReadAll(answer.Body)
+}
 
-	_, err = io.ReadAll(answer.Body)
+func TestStream_WhoseSandboxEnds_IsNotTakenForWhole(t *testing.T) {
+	_, err := readWhileEnding(t, envelope("{}"))
 	assert.ErrorIs(t, err, io.ErrUnexpectedEOF)
+	_, err = readWhileEnding(t, envelope("{}")+"a part", "E2b-Sandbox-Id", "1")
+	assert.ErrorIs(t, err, io.ErrUnexpectedEOF)
+}
+
+func TestStream_WhoseSandboxEnds_SaysSoToE2BsSDKs(t *testing.T) {
+	read, err := readWhileEnding(t, envelope("{}"), "E2b-Sandbox-Id", "1")
+	require.NoError(t, err)
+	assert.Regexp(t, `"code":"unavailable".*was not found: it has ended`, string(read))
 }
 
 func TestUpload_RefusedBeforeItsEnd_ClosesTheConnection(t *testing.T) {

@@ -1,6 +1,7 @@
 package hostobjects
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"slices"
@@ -49,7 +50,8 @@ func Connect(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
 		alsoPrepare(&pod.Spec, image, &toolsMount, "--canary="+hostPort(network.ProxyIP, rules.CanaryPort),
 			"--proxy="+hostPort(network.ProxyIP, rules.ProxyPort), "--ca-fingerprint="+egress.CAFingerprint,
 			bundleFlag+v1alpha1.ToolsPath)
-		variables := slices.Concat(variablesOf(&s.Spec.Class), egress.Env, proxyVariables(s, pod.Name, network))
+		hostname := cmp.Or(pod.Spec.Hostname, pod.Name)
+		variables := slices.Concat(variablesOf(&s.Spec.Class), egress.Env, proxyVariables(s, hostname, network))
 		pod.Spec.Containers[0].Env = withNodeAddresses(withOwnAddress(environment(variables)), &s.Spec.Class)
 		if hosts := patterns.Exact(connections.Hosts(egress)); len(hosts) > 0 { // for programs that know no proxy
 			pod.Spec.HostAliases = []corev1.HostAlias{{IP: network.ProxyIP, Hostnames: hosts}}
@@ -106,14 +108,14 @@ func withOwnAddress(env []corev1.EnvVar) []corev1.EnvVar {
 	return out
 }
 
-func proxyVariables(s *v1alpha1.Sandbox, podName string, network Network) []v1alpha1.EnvVar {
+func proxyVariables(s *v1alpha1.Sandbox, hostname string, network Network) []v1alpha1.EnvVar {
 	var out []v1alpha1.EnvVar
 	set := func(value string, names ...string) {
 		for _, name := range names {
 			out = append(out, v1alpha1.EnvVar{Name: name, Value: value})
 		}
 	}
-	direct := append(directHosts(s, podName), network.ServiceIPs...)
+	direct := append(directHosts(s, hostname), network.ServiceIPs...)
 	set("http://"+hostPort(network.ProxyIP, rules.ProxyPort), "HTTP_PROXY", "http_proxy", "HTTPS_PROXY", "https_proxy")
 	set(strings.Join(direct, ","), "NO_PROXY", "no_proxy")
 	set("1", "NODE_USE_ENV_PROXY")
@@ -125,8 +127,8 @@ func proxyVariables(s *v1alpha1.Sandbox, podName string, network Network) []v1al
 }
 
 // directHosts are the sandbox's own names, and those of the Services that the class allows.
-func directHosts(s *v1alpha1.Sandbox, podName string) []string {
-	out, proxied := []string{"localhost", "127.0.0.1", "::1", "0.0.0.0", podName}, connections.Hosts(s.Spec.Egress)
+func directHosts(s *v1alpha1.Sandbox, hostname string) []string {
+	out, proxied := []string{"localhost", "127.0.0.1", "::1", "0.0.0.0", hostname}, connections.Hosts(s.Spec.Egress)
 	if s.Spec.Enrolment != nil {
 		out = append(out, keys.PodEndpointHost)
 	}

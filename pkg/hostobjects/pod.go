@@ -118,6 +118,7 @@ func podSpec(class *v1alpha1.SandboxClassSpec) corev1.PodSpec {
 		AutomountServiceAccountToken:  ptr.To(false),
 		EnableServiceLinks:            ptr.To(false),
 		TerminationGracePeriodSeconds: ptr.To(terminationGraceSeconds),
+		Hostname:                      class.Hostname,
 		RuntimeClassName:              class.RuntimeClassName,
 		NodeSelector:                  maps.Clone(class.NodeSelector),
 		Tolerations:                   slices.Clone(class.Tolerations),

@@ -15,6 +15,9 @@ import (
 func serveSnapshots(pod *corev1.PodSpec, s *v1alpha1.Sandbox) {
 	main := &pod.Containers[0]
 	main.Command = append(main.Command, "--snapshots="+string(s.UID))
+	if s.Spec.Class.ToolServer.RemoveStaleLocks {
+		main.Command = append(main.Command, "--remove-stale-locks")
+	}
 	all, mounts := volumes(&s.Spec.Class)
 	for i, volume := range all {
 		if volume.Name != v1alpha1.ToolsVolume && volume.EmptyDir.Medium != corev1.StorageMediumMemory {

@@ -47,6 +47,9 @@ func runToolServer(pod *corev1.PodSpec, spec *v1alpha1.SandboxSpec) {
 	if tools.DefaultTimeoutSeconds > 0 {
 		main.Command = append(main.Command, fmt.Sprintf("--default-timeout=%ds", tools.DefaultTimeoutSeconds))
 	}
+	if copied := spec.Workspace; tools.GitBaseline && copied != nil && copied.CopyFrom != "" && !copied.ReadOnly {
+		main.Command = append(main.Command, "--git-baseline="+literal(class.Filesystem.Workspace.MountPath))
+	}
 }
 
 // addUser gives the sandbox's user an entry in /etc/passwd and /etc/group, and git's trust. It takes an init container of its own, because

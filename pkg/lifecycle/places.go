@@ -289,6 +289,23 @@ func PlaceInQueue(claim *v1alpha1.SandboxClaim, ofRuntime []v1alpha1.SandboxClai
 	return place
 }
 
+// ClaimsAhead returns how many of a runtime's claims use its capacity, or will get some before a queued claim. Those
+// that are ending or being suspended do not count.
+func ClaimsAhead(queued *v1alpha1.SandboxClaim, ofRuntime []*v1alpha1.SandboxClaim) int {
+	count := 0
+	for _, other := range ofRuntime {
+		state, live := StateOf(other)
+		isQueued := other.Status.Phase == v1alpha1.PhaseQueued
+		switch {
+		case other.UID == queued.UID, !live, state == v1alpha1.StateSuspended:
+		case isQueued && !WaitsForPlace(other): // it waits for its own session
+		case !isQueued && Admitted(other), comesBefore(other, queued) < 0:
+			count++
+		}
+	}
+	return count
+}
+
 // WaitsForPlace says whether a claim is Queued because its runtime's maxConcurrent is full.
 func WaitsForPlace(claim *v1alpha1.SandboxClaim) bool {
 	return claim.Status.Phase == v1alpha1.PhaseQueued && claim.DeletionTimestamp == nil &&

@@ -21,7 +21,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/client-go/discovery"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
@@ -83,6 +82,7 @@ type initOptions struct {
 	GatewayOnly          bool
 	Evaluations          bool
 	Allowed              allowedSettings
+	impliedOptions
 	// AdminSteps are the commands that let the namespace run a class with full root, if init does not run them.
 	AdminSteps []string
 	// Volume is the name of the workspace volume, if init must create it.
@@ -274,8 +274,8 @@ func (p *plugin) init(cmd *cobra.Command, o initOptions) error {
 		fmt.Fprintf(p.ErrOut, "Warning: %s. %s\n", missing, doctor.AddOmniaFields)
 	}
 	// Also without --apply, because the output may be piped to kubectl.
-	if o.FullRoot || o.Snapshots || o.Project != "" {
-		if err := p.checkNoConversion(cmd.Context(), &o); err != nil {
+	if o.FullRoot || o.Snapshots || o.HasWorkspace() {
+		if err := p.followExistingClass(cmd.Context(), &o); err != nil {
 			return err
 		}
 	}
@@ -308,28 +308,6 @@ func (p *plugin) init(cmd *cobra.Command, o initOptions) error {
 	}
 	// Its own field manager, so that what somebody else has set is a conflict, and is not overwritten.
 	return p.kubectl(cmd, &objects, "apply", "--server-side", "--field-manager=kubectl-sandbox", "--filename=-")
-}
-
-// checkNoConversion refuses to give full root, snapshots or a workspace to an existing class, whose users rely on its
-// restrictions and its files.
-func (p *plugin) checkNoConversion(ctx context.Context, o *initOptions) error {
-	const refusal = "SandboxClass %s exists without %s, and init does not convert a class: " +
-		"choose another --name, or delete that class first"
-	class := &v1alpha1.SandboxClass{}
-	err := p.get(ctx, o.Name+"-shell", class)
-	switch {
-	case err == nil && o.Evaluations && !class.Spec.Evaluations:
-		return fmt.Errorf(refusal, class.Name, "evaluations")
-	case err == nil && o.FullRoot && !class.Spec.FullRoot:
-		return fmt.Errorf(refusal, class.Name, "full root")
-	case err == nil && o.Snapshots && !class.Spec.Snapshots:
-		return fmt.Errorf(refusal, class.Name, "snapshots")
-	case err == nil && o.Project != "" && (class.Spec.Filesystem == nil || class.Spec.Filesystem.Workspace == nil):
-		return fmt.Errorf(refusal, class.Name, "a workspace")
-	case o.apply && client.IgnoreNotFound(err) != nil: // printing needs no cluster
-		return fmt.Errorf("looking for an existing class: %w", err)
-	}
-	return nil
 }
 
 // manifest returns a Connection as YAML, without its empty status.

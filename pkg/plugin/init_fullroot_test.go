@@ -268,3 +268,17 @@ func TestInit_Evaluations_ReservesLittleAndPermitsMuch_OnceANetworkIsChosen(t *t
 		assert.Contains(t, said, want)
 	}
 }
+
+func TestInit_ImpliedOptions_AreOnlyForNewClasses(t *testing.T) {
+	spec := printedClass(t, "--snapshots").Spec
+	assert.Equal(t, "sandbox", spec.Hostname)
+	assert.True(t, spec.ToolServer.RemoveStaleLocks)
+	assert.True(t, printedClass(t, "--project shop").Spec.ToolServer.GitBaseline)
+
+	w := newWorld(t)
+	existing := v1alpha1.SandboxClassSpec{Snapshots: true, Hostname: "own"}
+	w.others = append(w.others, &v1alpha1.SandboxClass{ObjectMeta: named("my-agent-shell"), Spec: existing})
+	_, said := w.run("init --snapshots")
+	assert.Contains(t, said, `hostname: "own"`)
+	assert.NotContains(t, said, "removeStaleLocks")
+}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
 )
 
 // inClusterGateway is the gateway's Service.
@@ -30,6 +31,7 @@ type keyOptions struct {
 	name, gateway string
 	expires       time.Duration
 	allUsers      bool
+	domain        preview.Domain
 }
 
 func (p *plugin) keyCommand() *cobra.Command {
@@ -67,6 +69,8 @@ func (p *plugin) keyCreateCommand() *cobra.Command {
 		"needs the verb acquire-for-all-users on the runtime")
 	cmd.Flags().StringVar(&o.gateway, "gateway", os.Getenv("OMNIA_SANDBOX_GATEWAY"),
 		"The `URL` at which programs reach the gateway; by default that of its Ingress, or else of its Service")
+	cmd.Flags().Var(&o.domain, "domain", "The gateway's --preview-domain, to print as E2B_DOMAIN in place of the URLs")
+	cmd.MarkFlagsMutuallyExclusive("gateway", "domain")
 	return cmd
 }
 
@@ -76,6 +80,8 @@ func (p *plugin) createKey(ctx context.Context, runtime string, o keyOptions) (e
 		return errors.New("--expires is negative: give a duration such as 720h, or leave it out")
 	case o.gateway != "" && !gatewayURL.MatchString(o.gateway):
 		return fmt.Errorf("--gateway is %q: write a URL such as https://sandboxes.example.com", o.gateway)
+	case o.domain.Scheme == "http":
+		return errors.New("--domain begins with http://, but E2B's SDKs reach a domain only by TLS: use --gateway")
 	}
 	if runtime, err = p.runtime(ctx, runtime); err != nil {
 		return err
@@ -96,23 +102,42 @@ func (p *plugin) createKey(ctx context.Context, runtime string, o keyOptions) (e
 		return err
 	}
 	fmt.Fprintf(p.ErrOut, "Created key %s for AgentRuntime %s. It is shown only this once.\n", o.name, runtime)
+	if o.domain.Enabled() {
+		fmt.Fprintln(p.Out, "unset E2B_API_URL E2B_SANDBOX_URL") // they would take precedence
+		fmt.Fprintf(p.Out, "export E2B_DOMAIN=%s\nexport E2B_API_KEY=%s\n", o.domain.Host, text)
+		return nil
+	}
 	if o.gateway == "" {
-		o.gateway = p.findGateway(ctx)
+		o.gateway, o.domain = p.findGateway(ctx)
 	}
 	p.printE2BVariables(strings.TrimSuffix(o.gateway, "/"), text)
+	if o.domain.Enabled() {
+		fmt.Fprintf(p.Out, "export E2B_DOMAIN=%s\n", o.domain.Host)
+	}
 	return nil
 }
 
-// findGateway returns the URL of the gateway's Ingress, or of its Service if it has none that the person may read.
-func (p *plugin) findGateway(ctx context.Context) string {
+// findGateway returns the URL and the wildcard domain of the gateway's Ingress, or the URL of its Service if it has no
+// Ingress that the person may read.
+func (p *plugin) findGateway(ctx context.Context) (url string, domain preview.Domain) {
 	ingress := &networkingv1.Ingress{}
-	if p.objects.Get(ctx, client.ObjectKey{Namespace: "sandbox-system", Name: "sandbox-gateway"}, ingress) == nil && len(ingress.Spec.Rules) > 0 {
-		if url := "https://" + ingress.Spec.Rules[0].Host; gatewayURL.MatchString(url) {
-			return url
+	key := client.ObjectKey{Namespace: "sandbox-system", Name: "sandbox-gateway"}
+	_ = p.objects.Get(ctx, key, ingress) // it then has no rules
+	for _, rule := range ingress.Spec.Rules {
+		host := rule.Host
+		if rest, isWildcard := strings.CutPrefix(host, "*."); isWildcard && domain.Set(rest) == nil {
+			host = "api." + rest
+		}
+		if url == "" && gatewayURL.MatchString("https://"+host) {
+			url = "https://" + host
 		}
 	}
-	fmt.Fprintln(p.ErrOut, "These URLs work only inside the cluster. From outside, replace them with the gateway's public URL, or pass --gateway next time.")
-	return inClusterGateway
+	if url == "" {
+		fmt.Fprintln(p.ErrOut, "These URLs work only inside the cluster. From outside, replace them with the "+
+			"gateway's public URL, or pass --gateway next time.")
+		url = inClusterGateway
+	}
+	return url, domain
 }
 
 func (p *plugin) printE2BVariables(url, key string) {

@@ -6,6 +6,8 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
@@ -18,16 +20,22 @@ import (
 const (
 	// A result has at most this many images, with this many bytes in all. Model APIs refuse much more.
 	maxImages, maxImageBytes = 8, 4 << 20
-
-	describeRunCode = "Run Python code, as in a notebook. Variables and imports stay from one call to the next. " +
-		"You get its output, the value of its last expression, and matplotlib figures as images. " +
-		"!command and %pip install work."
 )
 
+func describeRunCode(languages []string) string {
+	text := "Run code, as in a notebook. Variables and imports stay from one call to the next. You get its output, " +
+		"and the value of its last expression. The languages are: " + strings.Join(languages, ", ") + "."
+	if slices.Contains(languages, interpreter.Language) {
+		return text + " In Python, !command and %pip install work, and you get matplotlib figures as images."
+	}
+	return text + " There is no Python, so always give language."
+}
+
 type codeInput struct {
-	Code           string  `json:"code" jsonschema:"Python code"`
+	Code           string  `json:"code" jsonschema:"the code"`
+	Language       string  `json:"language,omitempty" jsonschema:"by default python"`
 	TimeoutSeconds float64 `json:"timeout_seconds,omitempty" jsonschema:"seconds until the code is interrupted, which keeps its variables; at most 3600"`
-	Restart        bool    `json:"restart,omitempty" jsonschema:"first restart Python, which drops its variables and ends its processes"`
+	Restart        bool    `json:"restart,omitempty" jsonschema:"first restart the interpreter, which drops its variables and ends its processes"`
 }
 
 // Rewrite lets a call that only restarts leave the code out.
@@ -47,7 +55,8 @@ type codeResult struct {
 	Truncated bool   `json:"truncated" jsonschema:"a part of the output or an image is missing"`
 	TimedOut  bool   `json:"timed_out"`
 
-	OutOfMemory bool `json:"out_of_memory,omitempty" jsonschema:"Python was killed at the memory limit"`
+	OutOfMemory bool   `json:"out_of_memory,omitempty" jsonschema:"the interpreter was killed at the memory limit"`
+	Notice      string `json:"sandbox_notice,omitempty"`
 
 	images     []mcp.Content
 	imageBytes int
@@ -72,7 +81,7 @@ func (s *server) runCode(ctx context.Context, c call, in codeInput) (*codeResult
 	shown, failure := &output{send: silent, limit: limit}, &output{send: silent, limit: limit}
 	result := &codeResult{}
 	timeout := cmp.Or(time.Duration(in.TimeoutSeconds*float64(time.Second)), s.defaultTimeout)
-	request := interpreter.Request{Code: in.Code, Timeout: timeout, Restart: in.Restart}
+	request := interpreter.Request{Code: in.Code, Language: in.Language, Timeout: timeout, Restart: in.Restart}
 	err = s.interpreter.Run(ctx, request, func(event interpreter.Event) {
 		switch event.Type {
 		case interpreter.EventStdout:
@@ -105,6 +114,7 @@ func (s *server) runCode(ctx context.Context, c call, in codeInput) (*codeResult
 		limit -= clip.EncodedSize(*parts[i])
 		result.Truncated = result.Truncated || len(*parts[i]) < out.written
 	}
+	result.Notice = s.template.AddFailure("")
 	c.awaitTurn(stdout.written + result.imageBytes)
 	return result, nil
 }

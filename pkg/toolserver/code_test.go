@@ -114,11 +114,11 @@ loop.append(loop)`})
 	assert.InDelta(t, 6<<20, len(failed[0]), 1<<20, "our packages refuse a line of more than 32 MiB")
 }
 
-func TestRunCode_WithoutPython_IsNotListed_AndSaysWhy(t *testing.T) {
+func TestRunCode_WithoutAnyInterpreter_IsNotListed_AndSaysWhy(t *testing.T) {
 	s := newSandbox(t, func(s *server) { s.runner.Env = process.Environment{"PATH=" + t.TempDir()} })
 	for tool, err := range s.connect("", nil).Tools(t.Context(), nil) {
 		require.NoError(t, err)
 		assert.NotEqual(t, "run_code", tool.Name)
 	}
-	assert.Contains(t, s.refusal("run_code", codeInput{Code: "1"}), "this image has neither python3 nor python")
+	assert.Contains(t, s.refusal("run_code", codeInput{Code: "1"}), "code needs Python, bash or Node.js")
 }

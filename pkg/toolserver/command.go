@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/gitbaseline"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/front"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
@@ -89,6 +90,9 @@ func (s *server) describeRunCommand() string {
 	if s.maxOutput > 0 {
 		text += fmt.Sprintf(" If the output exceeds %d bytes, you get its beginning and end, and a file to search.", s.maxOutput)
 	}
+	if s.gitBaseline != "" {
+		text += " " + s.gitBaseline + " is a copy of a project. " + gitbaseline.Notice
+	}
 	return text + " For a server or a long job, use start_process."
 }
 
@@ -136,5 +140,6 @@ func (s *server) runCommand(ctx context.Context, c call, in commandInput) (*comm
 	result := &commandResult{ExitCode: exit.Code, TimedOut: exit.TimedOut}
 	result.setOutput(stdout, stderr, limit)
 	result.OutOfMemory, result.Notice = s.memory.Report(exit)
+	result.Notice = s.template.AddFailure(result.Notice)
 	return result, nil
 }

@@ -21,6 +21,7 @@ import (
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/gitbaseline"
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/graceful"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
@@ -85,6 +86,10 @@ type Options struct {
 	SnapshotVolumes []string
 	// AwaitSnapshot holds requests until a snapshot has been restored.
 	AwaitSnapshot bool
+	// RemoveStaleLocks removes pid files and the locks of X servers after each restore.
+	RemoveStaleLocks bool
+	// GitBaseline is the folder with a copy of a project, if that is to become a git repository.
+	GitBaseline string
 }
 
 type server struct {
@@ -105,6 +110,8 @@ type server struct {
 	builder        *build.Builder
 	stopBuild      context.CancelFunc
 	maxSaved       int64
+	sudoUser       string
+	gitBaseline    string
 	// switching is held while a template replaces the runner, and all that depends on it. No request runs meanwhile.
 	switching sync.Mutex
 	// gated serves the routes that wait for snapshots. renewGated builds it for the current runner.
@@ -142,6 +149,11 @@ func (o Options) Run(ctx context.Context) error {
 	}
 	if err := o.awaitPolicy(ctx); err != nil || ctx.Err() != nil {
 		return err
+	}
+	if o.GitBaseline != "" { // only now, because git is the image's program
+		if err := gitbaseline.Create(ctx, *s.runner, o.GitBaseline); err != nil {
+			log.Printf("%s gets no git repository: %q", o.GitBaseline, err)
+		}
 	}
 	listener, err := o.listen()
 	if err != nil {
@@ -209,6 +221,7 @@ func newServer(o Options) (*server, error) {
 		defaultTimeout: cmp.Or(o.DefaultTimeout, defaultTimeout),
 		maxOutput:      min(max(o.MaxOutput, 0), maxContent),
 		maxSaved:       o.MaxSaved,
+		gitBaseline:    o.GitBaseline,
 		heartbeat:      heartbeatInterval,
 		memory:         memory.NewWatch(os.DirFS("/")),
 		calls:          make(chan struct{}, maxCalls),
@@ -217,6 +230,9 @@ func newServer(o Options) (*server, error) {
 	runner, image, err := o.defaultRunner(s.variables, s.e2bVariables)
 	if err != nil {
 		return nil, err
+	}
+	if o.Sudo {
+		s.sudoUser = runner.Files.User.Name
 	}
 	runner.Shell = runner.FindShell(o.Shell)
 	runner.KernelKills = s.memory.KernelKills
@@ -324,6 +340,7 @@ func (s *server) fronts(serving context.Context) http.Handler {
 	front.New(front.Config{
 		Runner: s.runner, Processes: s.processes, Interpreter: s.interpreter, Memory: s.memory,
 		Metrics: s.metrics, DefaultTimeout: s.defaultTimeout, Serving: serving,
+		Template: s.template, SudoUser: s.sudoUser,
 	}).Register(mux)
 	return mux
 }

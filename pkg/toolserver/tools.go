@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -52,10 +53,12 @@ func (s *server) tools(serving context.Context) *mcp.Server {
 	toolschema.Add(tools, &mcp.Tool{
 		Name: "stop_process", Description: "Stop a background process and everything that it has started.",
 	}, tool(serving, s, s.stopProcess))
-	if _, err := s.interpreter.FindPython(); err == nil {
-		toolschema.Add(tools, &mcp.Tool{Name: "run_code", Description: describeRunCode}, tool(serving, s, s.runCode))
+	if languages := s.interpreter.Languages(); len(languages) > 0 {
+		toolschema.Add(tools, &mcp.Tool{
+			Name: "run_code", Description: describeRunCode(languages),
+		}, tool(serving, s, s.runCode))
 	} else {
-		tools.Withhold("run_code", err)
+		tools.Withhold("run_code", errors.New("code needs Python, bash or Node.js: use an image that has one of them"))
 	}
 	return tools.Server
 }

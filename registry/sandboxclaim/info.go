@@ -41,11 +41,20 @@ func infoOf(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) *v1alpha1.Sandbox
 		info.PreviewAddress = class.ToolServer.PreviewAddress
 	}
 	info.SuspendAtEnd = spec.SuspendAtEnd && lifecycle.CanSuspend(&s.Spec)
-	limits := hostobjects.Limits(class)
-	info.CPU = limitOf(limits, corev1.ResourceCPU)
-	info.Memory = limitOf(limits, corev1.ResourceMemory)
-	info.Disk = limitOf(limits, corev1.ResourceEphemeralStorage)
+	size := sizeOf(class)
+	info.CPU = size.CPU
+	info.Memory = size.Memory
+	info.Disk = size.Disk
 	return info
+}
+
+func sizeOf(class *v1alpha1.SandboxClassSpec) v1alpha1.SandboxSize {
+	limits := hostobjects.Limits(class)
+	return v1alpha1.SandboxSize{
+		CPU:    limitOf(limits, corev1.ResourceCPU),
+		Memory: limitOf(limits, corev1.ResourceMemory),
+		Disk:   limitOf(limits, corev1.ResourceEphemeralStorage),
+	}
 }
 
 func createdAt(claim *v1alpha1.SandboxClaim) metav1.MicroTime {

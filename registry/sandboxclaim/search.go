@@ -17,10 +17,12 @@ import (
 	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/apiserver/pkg/registry/rest"
 
+	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
 // SearchREST serves sandboxclaims/-/search, which lists a runtime's sandboxes for callers who may not list claims.
@@ -28,6 +30,7 @@ type SearchREST struct {
 	claims    *claims
 	callers   *callers
 	sandboxes SandboxFinder
+	classes   ClassFinder
 }
 
 var _ rest.NamedCreater = &SearchREST{}
@@ -49,6 +52,11 @@ func (r *SearchREST) Create(ctx context.Context, name string, obj runtime.Object
 	if err != nil {
 		return nil, err
 	}
+	body.ManagedFields = nil
+	if body.Spec.Declared {
+		body.Status, err = r.declared(ctx, owner)
+		return body, err
+	}
 	if body.Spec.Sandbox == v1alpha1.OnlySandbox {
 		registry, err := toolRegistryOf(ctx, r.callers.neighbours, owner)
 		if err != nil {
@@ -58,26 +66,68 @@ func (r *SearchREST) Create(ctx context.Context, name string, obj runtime.Object
 			return nil, err
 		}
 	}
-	selector := fields.Set{"spec.agentRuntimeRef.name": owner.Name}
-	if body.Spec.SessionID != "" {
-		selector[sessionField] = body.Spec.SessionID
+	found, err := r.find(ctx, owner, &body.Spec)
+	if err != nil {
+		return nil, err
 	}
-	if body.Spec.UID != "" {
-		selector[uidField] = string(body.Spec.UID)
+	if body.Status, err = r.page(ctx, found, &body.Spec); err != nil {
+		return nil, err
+	}
+	if body.Spec.UID != "" && len(body.Status.Items) == 1 {
+		body.Status.WithinLimit, err = r.withinLimit(ctx, owner, found[0])
+	}
+	return body, err
+}
+
+func (r *SearchREST) find(ctx context.Context, owner *omniav1alpha1.AgentRuntime,
+	spec *sandbox.SandboxSearchSpec) (found []*v1alpha1.SandboxClaim, _ error) {
+	selector := fields.Set{"spec.agentRuntimeRef.name": owner.Name}
+	if spec.SessionID != "" {
+		selector[sessionField] = spec.SessionID
+	}
+	if spec.UID != "" {
+		selector[uidField] = string(spec.UID)
 	}
 	list, err := r.claims.store.List(asClaims(ctx), &internalversion.ListOptions{FieldSelector: selector.AsSelector()})
 	if err != nil {
 		return nil, fmt.Errorf("listing the runtime's claims: %w", err)
 	}
-	var found []*v1alpha1.SandboxClaim
 	for _, stored := range list.(*sandbox.SandboxClaimList).Items {
-		if claim := versionedClaim(&stored); !ofEarlier(claim, owner) && matches(claim, &body.Spec) {
+		if claim := versionedClaim(&stored); !ofEarlier(claim, owner) && matches(claim, spec) {
 			found = append(found, claim)
 		}
 	}
-	body.ManagedFields = nil
-	body.Status, err = r.page(ctx, found, &body.Spec)
-	return body, err
+	return found, nil
+}
+
+func (r *SearchREST) withinLimit(ctx context.Context, owner *omniav1alpha1.AgentRuntime,
+	claim *v1alpha1.SandboxClaim) (bool, error) {
+	if !lifecycle.WaitsForPlace(claim) {
+		return claim.Status.Phase != v1alpha1.PhaseQueued, nil
+	}
+	all, err := r.find(ctx, owner, &sandbox.SandboxSearchSpec{})
+	return lifecycle.ClaimsAhead(claim, all) < int(owner.MaxConcurrent()), err
+}
+
+// declared returns the sandboxes of the runtime's ToolRegistry.
+func (r *SearchREST) declared(ctx context.Context,
+	owner *omniav1alpha1.AgentRuntime) (out sandbox.SandboxSearchStatus, _ error) {
+	registry, err := toolRegistryOf(ctx, r.callers.neighbours, owner)
+	if err != nil {
+		return out, err
+	}
+	for _, declared := range registry.Spec.Sandboxes {
+		class, _, err := r.classes(ctx, owner.Namespace, lifecycle.ClassOf(declared), txn.FromCache)
+		if err != nil {
+			return out, err
+		}
+		entry := sandbox.DeclaredSandbox{Name: declared.Name, CreatedAt: registry.CreationTimestamp}
+		if class != nil {
+			entry.SandboxSize = sandbox.SandboxSize(sizeOf(class))
+		}
+		out.Declared = append(out.Declared, entry)
+	}
+	return out, nil
 }
 
 func matches(claim *v1alpha1.SandboxClaim, spec *sandbox.SandboxSearchSpec) bool {

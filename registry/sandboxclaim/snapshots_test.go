@@ -118,7 +118,8 @@ func TestTake_Repeated_IsAboutTheSameSnapshot_UntilThatIsDeleted(t *testing.T) {
 
 func TestTake_IsRefused_WithTheRemedy(t *testing.T) {
 	w := withSnapshotOrigin(t, sandbox.SandboxSettings{})
-	for name, says := range map[string]string{"two words": "only letters", "snap-1": "must not begin with snap-"} {
+	id := lifecycle.SnapshotID(&v1alpha1.SandboxClaim{}, "any")
+	for name, says := range map[string]string{"two words": "only letters", id: "has the form of a snapshot's ID"} {
 		_, err := w.take(w.agent(), "bad", name)
 		refused{422, "Invalid", says}.require(t, err)
 	}

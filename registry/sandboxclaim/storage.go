@@ -168,7 +168,7 @@ func NewStorage(cfg Config) (*Storage, error) {
 		Propose: cfg.Workspaces.Versions.Action("propose", syncs.proposal),
 		Outcome: cfg.Workspaces.Versions.Outcome(syncs.mayActFor),
 		Touch:   touch,
-		Search:  &SearchREST{claims: writes, callers: callers, sandboxes: cfg.Sandboxes},
+		Search:  &SearchREST{claims: writes, callers: callers, sandboxes: cfg.Sandboxes, classes: cfg.Classes},
 		Preview: &PreviewREST{claims: writes, touch: touch},
 		Release: &ReleaseREST{claims: writes, callers: callers, clock: cfg.Clock},
 		Proxy: &ProxyREST{

@@ -23,12 +23,14 @@ var transferPrograms = map[string]string{
 	"TypeScript": "node test/clients/testdata/transfer.mjs",
 }
 
+const allTransferred = "900 kB: True\n2 MB: True\n20 MB streamed: True\n2 MB in a tool call: 2000000\n" +
+	"folder: uploaded\noutput: early"
+
 func TestNginx_WithTheChartsAnnotations_PassesFilesAndStreams(t *testing.T) {
 	t.Parallel()
 	nginx := harness.StartNginx(t, harness.ChartAnnotations(t), "")
 	for language, program := range transferPrograms {
-		assert.Equal(t, "900 kB: True\n2 MB: True\n20 MB streamed: True\n2 MB in a tool call: 2000000\n"+
-			"folder: uploaded\noutput: early", harness.NewNamespace(t).Run(nginx.Exports()+program), language)
+		assert.Equal(t, allTransferred, harness.NewNamespace(t).Run(nginx.Exports()+program), language)
 	}
 }
 

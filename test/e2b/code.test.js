@@ -94,6 +94,6 @@ test("a sandbox that died says so", async () => {
 });
 
 test("other languages are refused", async () => {
-  assert.match((await run("1", { language: "js" })).error.value, /only Python/);
-  await assert.rejects(sandbox.createCodeContext({ language: "r" }), /only Python/);
+  assert.match((await run("1", { language: "r" })).error.value, /not supported/);
+  await assert.rejects(sandbox.createCodeContext({ language: "r" }), /not supported/);
 });

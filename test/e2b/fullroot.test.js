@@ -27,6 +27,8 @@ test("commands and files take a user", async () => {
   await sandbox.files.write("/root/secret", "of root", { user: "root" });
   assert.equal(await sandbox.files.read("/root/secret", { user: "root" }), "of root");
   await assert.rejects(sandbox.files.read("/root/secret"), /permission denied/i);
+  await sandbox.files.write("/app/a.txt", "text");
+  assert.equal(await prints("stat -c %U /app /app/a.txt"), "root\nuser");
 });
 
 test("allowInternetAccess: false closes the class's Connection", async (t) => {

@@ -100,6 +100,16 @@ test("a connect that is refused leaves the sandbox paused", async () => {
   await noneIsLeft();
 });
 
+test("a create waits for the slot of a killed sandbox, whose commands say that it has ended", async () => {
+  for (let round = 0; round < 3; round++) {
+    const sandbox = await Sandbox.create({ ...patient, retries: 0 });
+    const sleeping = await sandbox.commands.run("sleep 600", { background: true, timeoutMs: 0 });
+    await sandbox.kill();
+    await assert.rejects(sleeping.wait(), /sandbox was killed/);
+  }
+  await noneIsLeft();
+});
+
 test("a key ends with its runtime", async () => {
   kubectl("delete agentruntime my-agent --cascade=orphan");
   await until("the key is refused", async () => (await statusWith(process.env.E2B_API_KEY)) === 401);

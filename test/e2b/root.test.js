@@ -57,6 +57,30 @@ test("files have the home, the owner and the permissions of their user", async (
   }
 });
 
+test("the user with sudo changes any path and owns what it writes, but its commands do not", async () => {
+  await commands.run("mkdir -m 700 /closed && echo old > /closed/old && touch /closed/other", root);
+  await assert.rejects(files.read("/closed/old"), /permission denied/i);
+  await files.write("/closed/old", "new");
+  await files.write("/closed/a/b.txt", "text");
+  await files.makeDir("/closed/c");
+  await files.rename("/closed/other", "/closed/moved");
+  await files.remove("/closed/moved");
+  const entries = await files.list("/closed", { ...root, depth: 2 });
+  const owners = entries.map(({ name, owner, group }) => `${name} ${owner}:${group}`);
+  assert.deepEqual(owners.sort(), ["a user:user", "b.txt user:user", "c user:user", "old user:user"]);
+  await assert.rejects(commands.run("cat /closed/old"), CommandExitError);
+  await assert.rejects(commands.run("true", { cwd: "/closed" }), /may not enter/);
+  const likeOurPackages = { method: "POST", body: "text", headers: { "X-Access-Token": sandbox.trafficAccessToken } };
+  assert.equal((await fetch(`${process.env.E2B_SANDBOX_URL}/files?path=/closed/old`, likeOurPackages)).status, 403);
+});
+
+test("without sudo, the user has only its own permissions", async () => {
+  execSync("kubectl patch -n $NS sbc my-agent-shell --type=merge -p 'spec: {user: {sudo: false}}'");
+  const plain = await Sandbox.create({ allowInternetAccess: false, requestTimeoutMs: 120_000 });
+  await assert.rejects(plain.files.write("/new/a.txt", ""), /permission denied/i);
+  await plain.kill();
+});
+
 test("a timeout may be a whole day", async () => {
   const endsInADay = async () => (await sandbox.getInfo()).endAt - Date.now() > 86_000_000;
   assert.ok(await endsInADay());

@@ -28,8 +28,19 @@ const useMockMirror = `rm -rf /etc/apt/sources.list.d/*
 		echo 'deb [trusted=yes] ` + doubles.MirrorURL + ` ./' >/etc/apt/sources.list`
 
 // LoadDebianImage loads DebianImage on the real node. The first time it builds the image, which takes about two minutes.
-func (c *Cluster) LoadDebianImage(ctx context.Context) error {
-	file, err := c.BuildDebianImage(ctx)
+func (c *Cluster) LoadDebianImage(ctx context.Context) error { return c.loadSystem(ctx, debianSystem) }
+
+// DesktopImage has Debian's Chromium and Xvfb.
+const DesktopImage = "sandbox.omnia/desktop:dev"
+
+// LoadDesktopImage is LoadDebianImage for DesktopImage.
+func (c *Cluster) LoadDesktopImage(ctx context.Context) error {
+	packages := []string{"busybox", "chromium", "curl", "x11-utils", "xvfb"}
+	return c.loadSystem(ctx, image.System{Reference: DesktopImage, Packages: packages})
+}
+
+func (c *Cluster) loadSystem(ctx context.Context, system image.System) error {
+	file, err := c.buildSystem(ctx, system)
 	if err != nil {
 		return err
 	}

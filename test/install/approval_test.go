@@ -20,6 +20,7 @@ func TestApproval(t *testing.T) {
 		"two agents, one file": coder.mergesTwoAgents,
 		"in and out":           coder.exchangesFiles,
 		"moved and unseen":     coder.approvesAMove,
+		"git in the copy":      coder.usesGitInTheCopy,
 		"the page":             coder.decidesOnThePage,
 	})
 }
@@ -67,6 +68,25 @@ func (c coder) approvesAndPulls() {
 		c.runsAgent(exports, "--wait", proposal))
 	approver.prints("kubectl sandbox project pull -n $NS shop $1", checkout)
 	assert.Equal(c.t, "M src/numbers", c.does("git -C $1 status --short", checkout))
+}
+
+func (c coder) usesGitInTheCopy() {
+	c.pushesProject()
+	c.patchesClass("spec: {image: '" + framework.DebianImage + "'}")
+	const agent = `
+from omnia_sandboxes import Sandbox
+with Sandbox.create("my-agent") as sandbox:
+    print(sandbox.commands.run("git status --short").stdout, sandbox.propose())
+    sandbox.commands.run("sed -i s/1/one/ src/numbers")
+    sandbox.suspend()
+    print(sandbox.commands.run("git status --short; git diff").stdout)`
+	exports := c.withToken().exports()
+	said := c.prints(exports+`PYTHONPATH="$ROOT/bin/python" python3 -B -c "$1"`, agent)
+	assert.Regexp(c.t, `(?s)^None\n M src/numbers\ndiff .*-1\n\+one`, said)
+	assert.Contains(c.t, c.prints("kubectl sandbox review -n $NS shop --wait"), "0 added, 1 changed, 0 removed, 0 skipped")
+
+	printed, _ := c.reviewsProposal(c.runsAgent(exports, "echo x >new; git add new; git commit -m mine"))
+	assert.Regexp(c.t, `(?s)\.git is never promoted.*1 added, 0 changed, 0 removed, 1 skipped`, printed)
 }
 
 func (c coder) findsNoWayAroundApproval() {

@@ -58,6 +58,7 @@ print(sandbox.commands.run("cat file; hostname").stdout)`))
 	}
 	tag := e.registry.push(e.busyboxArchive(), "tasks/moving")
 	e.inits("--snapshots --image " + tag)
+	e.patchesClass("spec: {hostname: null}")
 	e.patchesClass("spec: {imagePullPolicy: Always}")
 	source := e.keeps()
 	e.does("kubectl sandbox snapshot -n $NS $1 base", source)

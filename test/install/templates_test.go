@@ -23,6 +23,7 @@ func TestTemplates(t *testing.T) {
 			"a large context":                 evaluator.buildsFromALargeContext,
 			"stages in one sandbox at a time": evaluator.buildsStagesInTurn,
 			"stages without full root":        evaluator.buildsStagesWithoutFullRoot,
+			"Xvfb and Chromium":               evaluator.resumesADesktop,
 			"what the class adds":             evaluator.buildsDespiteAdditions,
 		})
 	})
@@ -67,6 +68,15 @@ func (e evaluator) buildsTheTemplateExample() {
 	e.does("kubectl sandbox snapshots delete -n $NS app; kubectl delete sbsnap -n $NS --all")
 	e.sees("No resources found", "kubectl get sbclaim,sbsnap,sbbuild -n $NS")
 	assert.NoDirExists(e.t, filepath.Join(e.storeFolder(), e.namespace))
+}
+
+func (e evaluator) resumesADesktop() {
+	require.NoError(e.t, e.LoadDesktopImage(e.t.Context()))
+	e.inits("--snapshots --memory 2Gi --image " + framework.DesktopImage)
+	e.allowsMirror() // so that there is an egress proxy
+	e.writesDockerfile("FROM " + framework.DesktopImage + "\nENV DISPLAY=:99\nCMD Xvfb :99")
+	e.does(buildsApp)
+	e.passesSnapshotTest("test_desktop")
 }
 
 func (e evaluator) buildsAgainForANewDigest() {

@@ -43,3 +43,7 @@ func UnconfirmedSetting(asked, confirmed *SandboxSettings) string {
 func confirms(got, want *resource.Quantity) bool {
 	return want == nil || got != nil && got.Equal(*want)
 }
+
+// IsE2BPort reports whether E2B's SDKs reach a sandbox's commands and files, or its code, by this port's preview
+// address. Such a port has no preview.
+func IsE2BPort(port int32) bool { return port == 49983 || port == 49999 }

@@ -38,6 +38,7 @@ func (s *SandboxSnapshot) Info() SnapshotInfo {
 		ID: s.Name, Name: s.Spec.Name, Origin: s.Spec.Origin, Image: s.Spec.Settings.Image, CreatedAt: s.Spec.RequestedAt,
 		Phase: s.Status.Phase, Reason: s.Status.Reason, Message: s.Status.Message, Bytes: s.Status.Bytes,
 		ExpiresAt: s.Status.ExpiresAt, BuildID: s.Template().BuildID,
+		SandboxSize: SandboxSize{CPU: s.Spec.Settings.CPU, Memory: s.Spec.Settings.Memory, Disk: s.Spec.Settings.Disk},
 	}
 }
 

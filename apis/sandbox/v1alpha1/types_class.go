@@ -145,6 +145,12 @@ type SandboxClassSpec struct {
 	// +optional
 	// +k8s:maxLength=1024
 	WorkingDir string `json:"workingDir,omitempty"`
+	// hostname is the host name of all the class's pods, a DNS label. Defaults to each pod's name, which changes at a
+	// resume. Programs such as Chromium refuse files that they have locked under another name.
+	// +optional
+	// +k8s:optional
+	// +k8s:format=k8s-short-name
+	Hostname string `json:"hostname,omitempty"`
 	// ports are the ports that the sandbox serves (1 to 8). A ToolRegistry handler refers to them by name. They are immutable.
 	// +listType=map
 	// +listMapKey=name
@@ -349,6 +355,14 @@ type ToolServer struct {
 	// +optional
 	// +k8s:optional
 	PreviewAddress PreviewAddress `json:"previewAddress,omitempty"`
+	// removeStaleLocks removes the pid files below /run, and the locks of X servers in /tmp, whenever a snapshot has been
+	// restored. Servers then start as they do after a reboot.
+	// +optional
+	RemoveStaleLocks bool `json:"removeStaleLocks,omitempty"`
+	// gitBaseline turns a sandbox's copy of a project into a git repository with one commit, so that git status and git
+	// diff show the agent's changes. It has no effect if the image lacks git, or the project has a .git.
+	// +optional
+	GitBaseline bool `json:"gitBaseline,omitempty"`
 }
 
 // PreviewAddress determines which address a web application sees in the requests of a preview.

@@ -59,6 +59,9 @@ type SandboxSearchSpec struct {
 	// continue is status.continue of the previous page.
 	// +optional
 	Continue string `json:"continue,omitempty"`
+	// declared asks for status.declared instead of status.items.
+	// +optional
+	Declared bool `json:"declared,omitempty"`
 }
 
 // SandboxSearchStatus is one page of sandboxes. It leaves out those that have failed or are ending.
@@ -70,6 +73,37 @@ type SandboxSearchStatus struct {
 	// continue is set if there is another page.
 	// +optional
 	Continue string `json:"continue,omitempty"`
+	// withinLimit answers a search by uid. It is true unless the claim is queued and must wait for a sandbox that is
+	// still in use. A queued claim within the limit waits only for pods that are being removed.
+	// +optional
+	WithinLimit bool `json:"withinLimit,omitempty"`
+	// declared are the sandboxes of the runtime's ToolRegistry, if spec.declared asks for them.
+	// +optional
+	// +listType=atomic
+	Declared []DeclaredSandbox `json:"declared,omitempty"`
+}
+
+// DeclaredSandbox is a sandbox that a ToolRegistry offers, with the size of its class.
+type DeclaredSandbox struct {
+	// name is its name in the ToolRegistry.
+	Name string `json:"name"`
+	// createdAt is when the ToolRegistry was created.
+	CreatedAt metav1.Time `json:"createdAt"`
+
+	SandboxSize `json:",inline"`
+}
+
+// SandboxSize holds the limits that a new sandbox gets.
+type SandboxSize struct {
+	// cpu is the CPU limit, if one is set.
+	// +optional
+	CPU *resource.Quantity `json:"cpu,omitempty"`
+	// memory is the memory limit, if one is set.
+	// +optional
+	Memory *resource.Quantity `json:"memory,omitempty"`
+	// disk is the ephemeral storage limit, if one is set.
+	// +optional
+	Disk *resource.Quantity `json:"disk,omitempty"`
 }
 
 // SandboxState is a claim's phase as its caller sees it.

@@ -199,6 +199,9 @@ type SnapshotInfo struct {
 	// expiresAt is the snapshot's status.expiresAt. It is unset if the snapshot is kept.
 	// +optional
 	ExpiresAt *metav1.Time `json:"expiresAt,omitempty"`
+
+	// The size is what the origin has chosen in place of its class's.
+	SandboxSize `json:",inline"`
 }
 
 // +k8s:validation-gen=false
@@ -228,8 +231,8 @@ type SnapshotTakeSpec struct {
 	// requestID is a random text of 1 to 63 characters that the caller chooses. Requests with the same one, for the same
 	// claim, are about the same snapshot.
 	RequestID string `json:"requestID"`
-	// name names the snapshot: at most 128 letters, digits, '_', '.', ':' and '-', beginning with a letter or a digit but
-	// not with "snap-". Once the snapshot is Ready, it replaces the runtime's earlier snapshot of this name.
+	// name names the snapshot: at most 128 letters, digits, '_', '.', ':' and '-', beginning with a letter or a digit. It
+	// may not have the form of an ID. Once the snapshot is Ready, it replaces the runtime's earlier one of this name.
 	// +optional
 	Name string `json:"name,omitempty"`
 	// keep keeps the snapshot until it is deleted.

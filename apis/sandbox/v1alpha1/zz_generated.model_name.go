@@ -279,6 +279,11 @@ func (in DeclaredMount) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in DeclaredSandbox) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.DeclaredSandbox"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in DeploymentRecord) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.DeploymentRecord"
 }
@@ -656,6 +661,11 @@ func (in SandboxSearchStatus) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in SandboxSettings) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.SandboxSettings"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxSize) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxSize"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.

@@ -3384,6 +3384,37 @@ func Validate_SandboxClassSpec(
 		errs = append(errs, fn(fldPath.Child("workingDir"), &obj.WorkingDir, oldVal, oldObj != nil)...)
 	}
 
+	{ // field SandboxClassSpec.Hostname
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.OptionalValue(ctx, op, fldPath, obj, oldObj).MarkShortCircuit(); len(e) != 0 {
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			if e := validate.ShortName(ctx, op, fldPath, obj, oldObj); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SandboxClassSpec) *string {
+				return &oldObj.Hostname
+			})
+		errs = append(errs, fn(fldPath.Child("hostname"), &obj.Hostname, oldVal, oldObj != nil)...)
+	}
+
 	{ // field SandboxClassSpec.Ports
 		fn := func(
 			fldPath *field.Path,
@@ -4793,6 +4824,8 @@ func Validate_ToolServer(
 		errs = append(errs, fn(fldPath.Child("previewAddress"), &obj.PreviewAddress, oldVal, oldObj != nil)...)
 	}
 
+	// field ToolServer.RemoveStaleLocks has no validation
+	// field ToolServer.GitBaseline has no validation
 	return errs
 }
 

@@ -171,6 +171,9 @@ func ValidatePreviewLink(link v1alpha1.PreviewLinkRequest, at *field.Path) field
 	if link.Port < 1 || link.Port > maxPort {
 		errs = append(errs, field.Invalid(at.Child("port"), link.Port, "must be between 1 and 65535"))
 	}
+	if v1alpha1.IsE2BPort(link.Port) {
+		errs = append(errs, field.Invalid(at.Child("port"), link.Port, "is reserved for E2B's SDKs: use another port"))
+	}
 	if link.ExpirationSeconds < 0 || link.ExpirationSeconds > maxLinkSeconds {
 		errs = append(errs, field.Invalid(at.Child("expirationSeconds"), link.ExpirationSeconds, "must be between 1 and 86400, which is a day"))
 	}

@@ -2,7 +2,6 @@ package validation
 
 import (
 	"regexp"
-	"strings"
 
 	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -17,7 +16,10 @@ const (
 	minSnapshotTTL  = 60
 )
 
-var snapshotName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.:-]*$`)
+var (
+	snapshotName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.:-]*$`)
+	snapshotID   = regexp.MustCompile(`^` + v1alpha1.SnapshotIDPrefix + `[a-z2-7]{20}$`)
+)
 
 // validateSnapshotName checks a snapshot's name or ID, which may be empty.
 func validateSnapshotName(name string, at *field.Path) field.ErrorList {
@@ -33,9 +35,8 @@ func validateSnapshotName(name string, at *field.Path) field.ErrorList {
 
 func validateNewSnapshotName(name string, at *field.Path) field.ErrorList {
 	errs := validateSnapshotName(name, at)
-	if len(errs) == 0 && strings.HasPrefix(name, v1alpha1.SnapshotIDPrefix) {
-		errs = append(errs, field.Invalid(at, name,
-			"must not begin with "+v1alpha1.SnapshotIDPrefix+", as the IDs of snapshots do: choose another name"))
+	if snapshotID.MatchString(name) {
+		errs = append(errs, field.Invalid(at, name, "has the form of a snapshot's ID: choose another name"))
 	}
 	return errs
 }

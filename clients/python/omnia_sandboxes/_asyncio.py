@@ -252,7 +252,7 @@ class AsyncSandbox:
         envs: Mapping[str, str] | None = None, timeout: float = 60, on_stdout: OnText | None = None,
         on_stderr: OnText | None = None, on_result: Callable[[Result], object] | None = None,
     ) -> Execution:
-        """Runs Python code, once. Its variables stay for later code. See Sandbox.run_code."""
+        """Runs code, once. Its variables stay for later code. See Sandbox.run_code."""
         return await _code.run(self._front, code, context, language, envs, timeout, on_stdout, on_stderr, on_result)
 
     def mcp_headers(self) -> dict[str, str]:

@@ -11,8 +11,11 @@ import subprocess
 import tempfile
 import weakref
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
+
+from yarl import URL
 
 from . import _gateway
 from ._blocking import in_thread
@@ -23,13 +26,14 @@ class Client:
     """A gateway and a credential, for Sandbox and AsyncSandbox. What is left out comes from the environment.
 
     token is a token for the gateway or a key, or a function that returns one. That function is called, or token_file
-    is read, whenever the credential is sent. ca_file has the certificates to trust in place of the system's.
+    is read, whenever the credential is sent. ca_file has the certificates to trust in place of the system's. proxy
+    is the URL of an HTTP proxy through which the gateway is reached, and "" means none.
     """
 
     def __init__(
         self, url: str | None = None, *, token: str | Callable[[], str] | None = None,
         token_file: str | os.PathLike[str] | None = None, namespace: str | None = None,
-        ca_file: str | os.PathLike[str] | None = None,
+        ca_file: str | os.PathLike[str] | None = None, proxy: str | None = None,
     ) -> None:
         if url is not None and not url.startswith(("http://", "https://")):
             raise _misconfigured(f"url is {url!r}: give a URL like {_gateway.DEFAULT_GATEWAY}")
@@ -41,6 +45,8 @@ class Client:
         self._token_file = token_file
         self._namespace = namespace
         self._ca_file = None if ca_file is None else os.fspath(ca_file)
+        self._given_proxy = proxy
+        self._proxy_source = "OMNIA_SANDBOX_PROXY" if proxy is None else "the Client's proxy"
         self._stop_plugin: Callable[[], object] | None = None
 
     @classmethod
@@ -54,7 +60,7 @@ class Client:
         """
         flags = {"kubeconfig": kubeconfig, "context": context, "namespace": namespace}
         plugin, settings = _start_plugin([f"--{name}={os.fspath(value)}" for name, value in flags.items() if value])
-        client = cls(settings["url"], token=settings["token"], namespace=settings["namespace"])
+        client = cls(settings["url"], token=settings["token"], namespace=settings["namespace"], proxy="")
         client._source = "that the Client is not closed"
         finalizer: Any = weakref.finalize(client, _stop_plugin, plugin)
         finalizer.atexit = False  # Other exit handlers may still release sandboxes. It ends when its input closes.
@@ -96,8 +102,19 @@ class Client:
         """Like _headers, but a function that fetches the token does not block the event loop."""
         return await in_thread(self._headers) if callable(self._credential) else self._headers()
 
+    def _proxy(self) -> URL | None:
+        text = os.environ.get("OMNIA_SANDBOX_PROXY") if self._given_proxy is None else self._given_proxy
+        if not text:
+            return None
+        with suppress(ValueError):
+            proxy = URL(text.strip())
+            if proxy.scheme in ("http", "https") and proxy.host and proxy.port and str(proxy.relative()) in ("", "/"):
+                return proxy
+        # The message leaves the text out, because that may have a password.
+        raise _misconfigured(f"{self._proxy_source} is not valid: give a URL like http://proxy.example.com:3128")
+
     def _tls(self, url: str) -> ssl.SSLContext | bool:
-        if not url.startswith("https://"):
+        if not url.startswith("https://") and not self._proxy():
             return True
         try:
             return _trusting(self._ca_file, ssl.get_default_verify_paths())

@@ -1,4 +1,4 @@
-"""Python code in contexts that keep their state."""
+"""Code in contexts that keep their state."""
 
 from __future__ import annotations
 
@@ -81,14 +81,14 @@ async def run(
     tails, callbacks = {"stdout": Tail(), "stderr": Tail()}, {"stdout": on_stdout, "stderr": on_stderr}
     results: list[Result] = []
     error, size = None, 0
-    notice = None
+    notice: str | None = None
     with await front.open("POST", "/execute", body=json.dumps(request).encode()) as response:
         while line := await response.read_line():
             with reading():
                 event = json.loads(line)
             kind = event["type"]
             if "notice" in event:
-                notice = event["notice"]
+                notice = " ".join(filter(None, [notice, event["notice"]]))
             elif kind in tails:
                 tails[kind].add(event["text"].encode())
                 await notify(callbacks[kind], event["text"])
@@ -115,8 +115,9 @@ class AsyncCodeContexts:
     def __init__(self, front: Front) -> None:
         self._front = front
 
-    async def create(self, cwd: str | None = None) -> str:
-        return str((await self._request("POST", "/contexts", json.dumps({"cwd": cwd}).encode()))["id"])
+    async def create(self, cwd: str | None = None, *, language: str | None = None) -> str:
+        body = json.dumps({"cwd": cwd, "language": language}).encode()
+        return str((await self._request("POST", "/contexts", body))["id"])
 
     async def list(self) -> builtins.list[str]:
         return [context["id"] for context in await self._request("GET", "/contexts")]

@@ -122,13 +122,13 @@ def pieces_of(front: Front, path: str, max_bytes: int) -> Generator[bytes, None,
 
 
 class CodeContexts:
-    """The contexts of a sandbox, by their IDs. Each is a Python process. The context "default" always exists."""
+    """The contexts of a sandbox, by their IDs. Each is a process. The context "default" always exists."""
 
     def __init__(self, front: Front) -> None:
         self._async = AsyncCodeContexts(front)
 
-    def create(self, cwd: str | None = None) -> str:
-        return wait(self._async.create(cwd))
+    def create(self, cwd: str | None = None, *, language: str | None = None) -> str:
+        return wait(self._async.create(cwd, language=language))
 
     def list(self) -> builtins.list[str]:
         return wait(self._async.list())

@@ -118,7 +118,7 @@ def _differences(service: Mapping[str, Any], memory: str | None, hosts: Pairs) -
     if (swap := service.get("memswap_limit")) == "-1" or _quantity("memswap_limit", swap) not in (None, memory):
         yield Difference("memswap_limit", "the sandbox has no swap")
     if name := service.get("hostname"):
-        yield Difference("hostname", f"{name} leads to the sandbox, but the command hostname prints the pod's name")
+        yield Difference("hostname", f"{name} leads to the sandbox, but the command hostname prints another name")
     for host, address in hosts:
         if address == _HOST_GATEWAY:
             yield Difference("host-gateway", f"{host} does not lead to this machine")

@@ -1,4 +1,4 @@
-"""Requests to the gateway over pooled connections. Only the gateway sees a token: there is no proxy and no redirect.
+"""Requests to the gateway over pooled connections. They follow no redirect, and use only the Client's proxy.
 
 This uses aiohttp because the time spent in httpx's pool grows quadratically with the number of concurrent calls.
 """
@@ -177,7 +177,10 @@ async def send(
     try:
         response = await session.request(
             method, URL(url, encoded=True), headers=headers, data=data, allow_redirects=False, ssl=client._tls(url),
+            proxy=client._proxy(),
         )
+    except aiohttp.ClientHttpProxyError as error:  # Its own text has the proxy's password.
+        raise _connection_error(client, url, error) from None
     except (aiohttp.ClientConnectorError, aiohttp.ConnectionTimeoutError, aiohttp.InvalidURL) as error:
         raise _connection_error(client, url, error) from error
     except (aiohttp.ClientError, OSError, asyncio.TimeoutError, asyncio.CancelledError):
@@ -193,7 +196,15 @@ async def send(
 
 def _connection_error(client: Client, url: str, error: aiohttp.ClientError) -> SandboxError:
     cause = error.__cause__ or error
-    message = f"connecting to the gateway at {url.split('/')[2]}: {str(cause) or 'timed out'}; check {client._source}"
+    route = f"connecting to the gateway at {url.split('/')[2]}"
+    remedy = f"check {client._source}"
+    if proxy := client._proxy():
+        route += f" through the proxy {proxy.origin()}"
+        remedy += f", and {client._proxy_source}"
+    if isinstance(error, aiohttp.ClientHttpProxyError):
+        reason = "Configuration" if error.status < 500 else "Unreachable"
+        return error_for(reason, f"{route}: the proxy answered HTTP {error.status}; {remedy}")
+    message = f"{route}: {str(cause) or 'timed out'}; {remedy}"
     unknown_host = isinstance(cause, socket.gaierror) and cause.errno != socket.EAI_AGAIN
     if unknown_host or isinstance(error, (aiohttp.ClientConnectorCertificateError, aiohttp.InvalidURL)):
         return SandboxError(message, "Configuration")

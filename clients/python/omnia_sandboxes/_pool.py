@@ -49,8 +49,10 @@ class _Pool(aiohttp.TCPConnector):
     def __del__(self, _warnings: object = None) -> None:
         """Programs need not close it, so it does not warn."""
 
-    async def connect(self, *args: Any, **options: Any) -> Connection:
-        connection = await super().connect(*args, **options)
+    async def connect(self, req: aiohttp.ClientRequest, *args: Any, **options: Any) -> Connection:
+        connection = await super().connect(req, *args, **options)
+        if req.proxy and not req.is_ssl() and connection.protocol is not None:
+            connection.protocol.force_close()  # Some proxies forward only one request, and do not say so.
         Line.current.get().transport = connection.transport
         return connection
 

@@ -9,7 +9,8 @@ REMEDIES: list[tuple[tuple[int, ...], str]] = [
     ((413,), f"raise its limit on request bodies {CHART}"),
     ((408, 499, 504), f"raise its timeouts {CHART}"),
     ((502, 503), f"check that the gateway is ready, and raise the proxy's timeouts {CHART}"),
-    ((401, 403, 407), "have it pass requests on without a sign-in or a filter of its own"),
+    ((407,), "give its user and password in OMNIA_SANDBOX_PROXY or the Client's proxy"),
+    ((401, 403), "have it pass requests on without a sign-in or a filter of its own"),
 ]
 OTHER_REMEDY = "check the scheme and the host in OMNIA_SANDBOX_GATEWAY or the Client's url, and the proxy's routes"
 

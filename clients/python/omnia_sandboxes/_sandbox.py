@@ -225,7 +225,10 @@ class Sandbox:
         self, code: str, *, context: str | None = None, language: str | None = None, envs: Mapping[str, str] | None = None, timeout: float = 60,
         on_stdout: OnText | None = None, on_stderr: OnText | None = None, on_result: Callable[[Result], object] | None = None,
     ) -> Execution:
-        """Runs Python code, once. Its variables stay for later code. After timeout seconds, unless that is 0, the code is interrupted."""
+        """Runs code, once. Its variables stay for later code. After timeout seconds, unless 0, it is interrupted.
+
+        language is python, bash, javascript or typescript. The default is that of the context, or else python.
+        """
         return wait(self._async.run_code(
             code, context=context, language=language, envs=envs, timeout=timeout, on_stdout=on_stdout,
             on_stderr=on_stderr, on_result=on_result,

@@ -21,7 +21,7 @@ from ._settings import MIB
 from ._wait import IN_FLIGHT_SECONDS, PASSING_LIMITS, Wait
 
 NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.:-]{0,127}")
-ID_PREFIX = "snap-"
+ID = re.compile(r"snap-[a-z2-7]{20}")
 # It is longer than the server's default limit, whose error says more.
 SNAPSHOT_SECONDS = 900
 # How long the gateway holds a request before it reports the progress.
@@ -53,8 +53,8 @@ def _snapshot_of(item: Mapping[str, Any]) -> Snapshot:
 
 
 def check_name(name: str | None) -> None:
-    if name is not None and not (isinstance(name, str) and NAME.fullmatch(name) and not name.startswith(ID_PREFIX)):
-        remedy = 'at most 128 letters, digits, "_", ".", ":" and "-", beginning with a letter or digit but not "snap-"'
+    if name is not None and not (isinstance(name, str) and NAME.fullmatch(name) and not ID.fullmatch(name)):
+        remedy = 'at most 128 letters, digits, "_", ".", ":" and "-", beginning with a letter or digit, and not an ID'
         raise wrong_option("name", name, remedy)
 
 

@@ -209,14 +209,16 @@ gateway:
     annotations: {}
   previews:
     # The domain for previews, such as `previews.example.net`. They are served at `PORT-ID.DOMAIN`. Use a separate registrable domain,
-    # because a preview's scripts can set cookies for it. `*.DOMAIN` is added to the Ingress or the HTTPRoute.
+    # because a preview's scripts can set cookies for it. `*.DOMAIN` is added to the Ingress or the HTTPRoute. It is
+    # also the `E2B_DOMAIN` for E2B's SDKs.
     domain: ""
     # A Secret in `sandbox-system` with the certificate for `*.DOMAIN`, for the Ingress. Browsers need TLS to open previews.
     tlsSecret: ""
   ingress:
     # Create an Ingress, so that programs outside the cluster can reach the gateway.
     enabled: false
-    # The gateway's host name, such as `sandboxes.example.com`. The Ingress requires it.
+    # The gateway's host name, such as `sandboxes.example.com`. With `gateway.previews.domain`, it and `tlsSecret` may
+    # be empty, because the gateway is also at `api.DOMAIN`.
     host: ""
     # The kind of ingress controller: `nginx` (ingress-nginx), `traefik`, `gke` or `alb`. The chart then adds the settings that it
     # needs for large files and long streams. If empty, it adds none. See [Access](../operate/access.md).

@@ -2,11 +2,13 @@ package core
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"k8s.io/klog/v2"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 )
 
 const (
@@ -63,6 +65,19 @@ func (c *Call) MarkReported(ctx context.Context) {
 
 // ForgetAnswers makes the session's next call acquire.
 func (c *Call) ForgetAnswers(ctx context.Context) { c.answers.flush(ctx, c.Route.sameSession) }
+
+// HasStopped reports whether the call's sandbox has ended or was suspended. The caller's next request is then refused
+// too, even while the pod still responds.
+func (c *Call) HasStopped(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, ReportTimeout)
+	defer cancel()
+	_, err := c.sandbox.Peek(ctx, false)
+	_, gone := errors.AsType[*sandboxclient.GoneError](err)
+	if gone {
+		c.ForgetAnswers(ctx)
+	}
+	return gone
+}
 
 // AwaitCause waits briefly for the disruption that has broken a call's connection, and reports whether it has become
 // the call's Loss. If the whole container was killed, for example for memory, only the claim can say so.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -226,22 +227,31 @@ func (x exchange) start(spec v1alpha1.SandboxAcquireSpec, timeout time.Duration)
 	return status, x.endAfter(status.Info, timeout)
 }
 
-// acquire keeps a sandbox for at least this long. It does not wait in line for a runtime that is full.
+// acquire keeps a sandbox for at least this long. If the runtime is full, it waits only for capacity that is being
+// freed.
 func (x exchange) acquire(spec v1alpha1.SandboxAcquireSpec, timeout time.Duration) (v1alpha1.SandboxAcquireStatus, error) {
 	spec.IssueToken = true
 	spec.EndAt = TimeAfter(x.Clock.Now(), timeout)
 	spec.KeepUntil = spec.EndAt
-	ctx, giveUp := context.WithCancelCause(x.r.Context())
-	defer giveUp(nil)
+	ctx, giveUp := context.WithCancel(x.r.Context())
+	defer giveUp()
+	var last v1alpha1.SandboxAcquireStatus
 	status, err := x.runtime.Acquire(ctx, spec, func(waiting v1alpha1.SandboxAcquireStatus) {
-		if waiting.Phase == v1alpha1.PhaseQueued {
-			giveUp(refuse(http.StatusTooManyRequests, "%s", waiting.Message))
+		last = waiting
+		if waiting.Phase == v1alpha1.PhaseQueued && !x.isWithinLimit(waiting.ClaimUID) {
+			giveUp()
 		}
 	})
-	if full := context.Cause(ctx); core.IsRefusal(full) {
-		return status, full
+	gaveUp := err != nil && (ctx.Err() != nil || core.Classify(err).Reason == core.ReasonNotReady)
+	if gaveUp && last.Phase == v1alpha1.PhaseQueued {
+		return status, refuse(http.StatusTooManyRequests, "%s", last.Message)
 	}
 	return status, err
+}
+
+func (x exchange) isWithinLimit(claim types.UID) bool {
+	page, err := x.runtime.Search(x.r.Context(), v1alpha1.SandboxSearchSpec{UID: claim})
+	return err == nil && page.WithinLimit
 }
 
 func (x exchange) endAfter(info *v1alpha1.SandboxInfo, timeout time.Duration) error {

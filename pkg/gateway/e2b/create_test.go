@@ -150,6 +150,22 @@ func TestCreate_FullRuntimeIs429AndLeavesNoClaim(t *testing.T) {
 	assert.Equal(t, []string{f.acquires[0].SessionID + " shell/default"}, f.ended)
 }
 
+func TestCreate_WaitsForCapacityThatIsBeingFreed(t *testing.T) {
+	for code, outcome := range map[int]error{
+		http.StatusCreated: nil, http.StatusTooManyRequests: &sandboxclient.NotReadyError{},
+	} {
+		f := newFixture(t)
+		f.found.WithinLimit = true
+		f.onAcquire = func(ctx context.Context, report func(v1alpha1.SandboxAcquireStatus)) error {
+			report(v1alpha1.SandboxAcquireStatus{Phase: v1alpha1.PhaseQueued, ClaimUID: claimUID})
+			assert.NoError(t, ctx.Err())
+			return outcome
+		}
+		assert.Equal(t, code, f.send(create, `{"templateID": "shell"}`).Code)
+		assert.Equal(t, []v1alpha1.SandboxSearchSpec{{UID: claimUID}}, f.searches)
+	}
+}
+
 func TestCreate_SandboxOfACallerThatHasLeftIsEnded(t *testing.T) {
 	f := newFixture(t)
 	ctx, leave := context.WithCancel(t.Context())

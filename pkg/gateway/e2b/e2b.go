@@ -75,9 +75,9 @@ type exchange struct {
 }
 
 const (
-	noTemplateList = "this route for templates is not supported: each template is a snapshot, so list the snapshots"
-	noVolumes      = "volumes are not supported: use a class with a workspace or snapshots, whose files outlive a pause"
-	noSecrets      = "secrets are not supported: use a Connection, which adds a credential to requests " +
+	noDetails = "this route for templates is not supported: list the templates, or a template's tags"
+	noVolumes = "volumes are not supported: use a class with a workspace or snapshots, whose files outlive a pause"
+	noSecrets = "secrets are not supported: use a Connection, which adds a credential to requests " +
 		"without showing it to the sandbox, or envs"
 	noNetwork   = "the network of a sandbox cannot be changed: its class defines it, so use kubectl sandbox allow"
 	noRetention = "a paused sandbox has no retention of its own: the server's --session-retention ends every suspension"
@@ -85,8 +85,8 @@ const (
 
 // unsupported are the routes without a counterpart.
 var unsupported = map[string]string{
-	"/templates": noTemplateList, "/templates/": noTemplateList, "/v2/templates": noTemplateList,
-	"/v2/templates/": noTemplateList,
+	"/templates": noDetails, "/templates/": noDetails, "/v2/templates": noDetails,
+	"/v2/templates/": noDetails,
 	"/volumes":       noVolumes, "/volumes/": noVolumes, "/secrets": noSecrets, "/secrets/": noSecrets,
 	"/sandboxes/{id}/network": noNetwork, "/sandboxes/{id}/paused-retention": noRetention,
 	"/sandboxes/": "this route of E2B's API is not supported", "/v2/": "this route of E2B's API is not supported",
@@ -102,6 +102,8 @@ func Register(mux *http.ServeMux, config Config, wrap func(http.HandlerFunc) htt
 		"GET /sandboxes/{id}/metrics": exchange.metrics, "POST /sandboxes/{id}/fork": exchange.fork,
 		"POST /sandboxes/{id}/snapshots": exchange.createSnapshot, "GET /snapshots": exchange.listSnapshots,
 
+		"GET /templates":                            exchange.listTemplates,
+		"GET /v2/templates":                         exchange.listTemplates,
 		"POST /v3/templates":                        exchange.requestBuild,
 		"GET /templates/{id}/files/{hash}":          exchange.findUpload,
 		"POST /v2/templates/{id}/builds/{build}":    exchange.startBuild,

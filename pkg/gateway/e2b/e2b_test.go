@@ -116,7 +116,7 @@ func (f *fixture) Acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec,
 }
 
 func (f *fixture) Search(_ context.Context, spec v1alpha1.SandboxSearchSpec) (v1alpha1.SandboxSearchStatus, error) {
-	f.searches = append(f.searches, spec)
+	record(f, &f.searches, spec)
 	if f.onSearch != nil {
 		return f.onSearch(spec), nil
 	}
@@ -193,8 +193,8 @@ func TestRoutes_NeedAValidKey(t *testing.T) {
 
 func TestRoutes_UnsupportedOnesNameAnAlternative(t *testing.T) {
 	for route, alternative := range map[string]string{
-		"GET /templates":                 "list the snapshots",
-		"GET /templates/any/builds":      "list the snapshots",
+		"GET /templates/any":             "list the templates",
+		"GET /templates/any/builds":      "list the templates",
 		"POST /volumes":                  "workspace",
 		"GET /secrets":                   "Connection",
 		"PUT " + sandboxURL + "/network": "kubectl sandbox allow",

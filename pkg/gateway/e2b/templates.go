@@ -34,17 +34,22 @@ func refuseTemplate(template string) error {
 }
 
 // taggedAs returns the snapshots of all tags of a template.
-func (x exchange) taggedAs(template string) (all []v1alpha1.SnapshotInfo, _ error) {
+func (x exchange) taggedAs(template string) ([]v1alpha1.SnapshotInfo, error) {
 	if !snapshotPattern.MatchString(template) {
 		return nil, nil
 	}
-	for spec := (v1alpha1.SnapshotSearchSpec{Untagged: template}); ; {
+	all, err := x.allSnapshots(v1alpha1.SnapshotSearchSpec{Untagged: template})
+	// A server that does not know the filter returns all, and these may be deleted.
+	return slices.DeleteFunc(all, func(snapshot v1alpha1.SnapshotInfo) bool {
+		untagged, _, _ := strings.Cut(snapshot.Name, ":")
+		return untagged != template
+	}), err
+}
+
+func (x exchange) allSnapshots(spec v1alpha1.SnapshotSearchSpec) (all []v1alpha1.SnapshotInfo, _ error) {
+	for {
 		page, err := x.runtime.SearchSnapshots(x.r.Context(), spec)
-		for _, snapshot := range page.Items { // A server that does not know the filter returns all, and these may be deleted.
-			if untagged, _, _ := strings.Cut(snapshot.Name, ":"); untagged == template {
-				all = append(all, snapshot)
-			}
-		}
+		all = append(all, page.Items...)
 		spec.Continue = page.Continue
 		if err != nil || spec.Continue == "" {
 			return all, err
@@ -60,20 +65,7 @@ func (x exchange) readTemplate() error {
 	case second == "tags":
 		return x.listTags(first)
 	}
-	return refuse(http.StatusNotImplemented, "%s", noTemplateList)
-}
-
-func (x exchange) findAlias(alias string) error {
-	template, tag, hasTag := strings.Cut(alias, ":")
-	snapshots, err := x.taggedAs(template)
-	if err != nil {
-		return err
-	}
-	if !slices.ContainsFunc(snapshots, func(s v1alpha1.SnapshotInfo) bool { return !hasTag || tagOf(s) == tag }) {
-		return refuseTemplate(alias)
-	}
-	edge.WriteJSON(x.w, http.StatusOK, map[string]any{"templateID": template, "public": false})
-	return nil
+	return refuse(http.StatusNotImplemented, "%s", noDetails)
 }
 
 func tagOf(snapshot v1alpha1.SnapshotInfo) string {

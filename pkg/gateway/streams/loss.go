@@ -27,6 +27,9 @@ const (
 	frameHeader, endOfStream = 5, 2
 	// maxAmended is the size of the largest message that gets a notice.
 	maxAmended = 64 << 10
+
+	// stoppedMessage has the words by which E2B's SDKs recognise a sandbox that does not run.
+	stoppedMessage = "a running sandbox was not found: it has ended, or was paused"
 )
 
 // reportLoss puts an unreported loss into the beginning of an answer, if that has a place for it. Only the result
@@ -158,5 +161,9 @@ func (s *streamEnd) failure(notice string) []byte {
 		died := map[string]any{"type": "error", "name": "ContextDied", "value": notice, "traceback": "ContextDied: " + notice}
 		return slices.Concat(jsonLine(died), jsonLine(map[string]any{"type": "end_of_execution"}))
 	}
-	return frame(endOfStream, jsonLine(map[string]any{"error": map[string]string{"code": "not_found", "message": notice}}))
+	return errorFrame("not_found", notice)
+}
+
+func errorFrame(code, message string) []byte {
+	return frame(endOfStream, jsonLine(map[string]any{"error": map[string]string{"code": code, "message": message}}))
 }

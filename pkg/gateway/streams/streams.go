@@ -111,6 +111,9 @@ func (h *Handler) serveStream(w http.ResponseWriter, r *http.Request) error {
 	token := cmp.Or(r.Header.Get(preview.AccessHeader), r.Header.Get(preview.TrafficHeader))
 	grant, isGrant := callertoken.ReadGrant(token)
 	_, queryErr := url.ParseQuery(r.URL.RawQuery)
+	if target, named := h.Previews.TargetOf(r.Host); named { // older SDKs name the sandbox only there
+		r.Header.Set(e2bSandboxHeader, callertoken.SandboxID(target.UID))
+	}
 	switch id := r.Header.Get(e2bSandboxHeader); {
 	case token == "" && r.URL.Query().Has("signature"):
 		return apierrors.NewBadRequest("signed URLs for files are not supported: use files.read and files.write")
@@ -148,6 +151,12 @@ func (h *Handler) serveStream(w http.ResponseWriter, r *http.Request) error {
 			_, _ = pacedWriter{w}.Write(end.failure(notice)) // the caller has gone
 			return nil
 		}
+	}
+	// Also where no message can follow, because E2B's SDKs then ask /health what has happened.
+	stopped := r.Header.Get(e2bSandboxHeader) != "" && c.HasStopped(core.WithToken(r.Context(), token))
+	if stopped && end.kind == connectStream && end.isOpen() {
+		_, _ = pacedWriter{w}.Write(errorFrame("unavailable", stoppedMessage)) // the caller has gone
+		return nil
 	}
 	panic(http.ErrAbortHandler) // so that the caller cannot take a part for the whole
 }

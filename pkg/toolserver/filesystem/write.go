@@ -66,6 +66,9 @@ func (f *Files) Write(path string, content io.Reader, options WriteOptions) erro
 		return err
 	}
 	defer lock(s.path)()
+	if f.User != nil && f.User.AllFiles {
+		_ = s.old.Chown(int(f.User.UID), int(f.User.GID)) // it may be nil, or a mount whose owner cannot change
+	}
 	return s.commit(options)
 }
 

@@ -67,13 +67,15 @@ func (f *Front) execute(w http.ResponseWriter, r *http.Request) error {
 	out := &eventWriter{w: w, failed: cancel, e2b: !in.TimeoutMs.present}
 	defer out.keepAlive()()
 	request := interpreter.Request{
-		Code: in.Code, Context: in.ContextID, Env: in.EnvVars,
+		Code: in.Code, Context: in.ContextID, Language: in.Language, Env: in.EnvVars,
 		Timeout: timeoutOf(in.TimeoutMs.milliseconds), E2B: out.e2b,
 	}
-	if err := interpreter.CheckLanguage(in.Language); err != nil {
+	if err := f.Interpreter.Run(ctx, request, out.write); errors.Is(err, interpreter.ErrLanguage) {
 		out.refuse("UnsupportedLanguage", err)
-	} else if err := f.Interpreter.Run(ctx, request, out.write); err != nil {
+	} else if err != nil {
 		out.refuse("InterpreterUnavailable", err)
+	} else if notice := f.Template.AddFailure(""); notice != "" {
+		out.writeLine(outputLine{interpreter.EventStderr, notice + "\n", time.Now().UnixNano(), notice})
 	}
 	abortIf(f.Serving.Err()) // the code may have failed because of the shutdown
 	out.write(interpreter.Event{Type: "end_of_execution"})
@@ -88,11 +90,21 @@ type eventWriter struct {
 	e2b    bool // the caller is one of E2B's SDKs
 }
 
-func (e *eventWriter) write(event interpreter.Event) {
+// outputLine has output. Our packages take its notice instead, if it has one.
+type outputLine struct {
+	Type      string `json:"type"`
+	Text      string `json:"text"`
+	Timestamp int64  `json:"timestamp"`
+	Notice    string `json:"notice,omitempty"`
+}
+
+func (e *eventWriter) write(event interpreter.Event) { e.writeLine(e.onWire(event)) }
+
+func (e *eventWriter) writeLine(message any) {
 	var line bytes.Buffer
 	encoder := json.NewEncoder(&line)
-	encoder.SetEscapeHTML(false)        // escapes could make a line six times as long, and too long for our packages
-	_ = encoder.Encode(e.onWire(event)) // all of it came from JSON
+	encoder.SetEscapeHTML(false) // escapes could make a line six times as long, and too long for our packages
+	_ = encoder.Encode(message)  // all of it came from JSON
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	connection := http.NewResponseController(e.w)
@@ -129,7 +141,7 @@ func (e *eventWriter) keepAlive() (stop func()) {
 func (e *eventWriter) onWire(event interpreter.Event) any {
 	switch {
 	case event.Type == interpreter.EventStdout, event.Type == interpreter.EventStderr:
-		return map[string]any{"type": event.Type, "text": event.Text, "timestamp": time.Now().UnixNano()}
+		return outputLine{Type: event.Type, Text: event.Text, Timestamp: time.Now().UnixNano()}
 	case event.Type == interpreter.EventError:
 		return map[string]any{
 			"type": event.Type, "name": event.Name, "value": event.Value, "traceback": event.Traceback,
@@ -175,7 +187,7 @@ func asASCII(text []byte) []byte {
 }
 
 func (f *Front) describeContext(c *interpreter.Context) map[string]string {
-	return map[string]string{"id": c.ID, "language": interpreter.Language, "cwd": f.Runner.Files.Resolve(c.Dir)}
+	return map[string]string{"id": c.ID, "language": c.Language, "cwd": f.Runner.Files.Resolve(c.Dir)}
 }
 
 func (f *Front) createContext(w http.ResponseWriter, r *http.Request) error {
@@ -183,10 +195,7 @@ func (f *Front) createContext(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	var c *interpreter.Context
-	if err = interpreter.CheckLanguage(in.Language); err == nil {
-		c, err = f.Interpreter.Create(in.Cwd)
-	}
+	c, err := f.Interpreter.CreateFor(in.Language, in.Cwd)
 	switch {
 	case errors.Is(err, interpreter.ErrTooMany):
 		return err

@@ -21,6 +21,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/memory"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/metrics"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/template"
 )
 
 const (
@@ -47,6 +48,10 @@ type Config struct {
 	Interpreter *interpreter.Interpreter
 	Memory      *memory.Watch
 	Metrics     *metrics.Recorder
+	// Template may be nil.
+	Template *template.Current
+	// SudoUser is the name of the user to whom the class gives sudo, if any.
+	SudoUser string
 	// DefaultTimeout is for foreground commands that set none. They are also killed when Serving ends.
 	DefaultTimeout time.Duration
 	Serving        context.Context
@@ -165,7 +170,8 @@ func (f *Front) admit(w http.ResponseWriter, r *http.Request, serve handler) err
 	select {
 	case open <- struct{}{}:
 		defer func() { <-open }()
-		return serve(w, r.WithContext(context.WithValue(r.Context(), runnerKey{}, runner)))
+		who := caller{runner: runner, files: f.filesFor(r, runner)}
+		return serve(w, r.WithContext(context.WithValue(r.Context(), callerKey{}, who)))
 	default:
 		return errTooManyRequests
 	}

@@ -184,6 +184,11 @@ func (f *Front) follow(ctx context.Context, header http.Header, stream *connect.
 	if deadline, limited := ctx.Deadline(); limited && !time.Now().Before(deadline) { // the caller expects an error, and not the kill
 		return context.DeadlineExceeded
 	}
+	if fromE2B(header) && !p.HasTerminal() { // E2B's events have no field for a notice
+		if notice := f.Template.AddFailure(""); notice != "" {
+			_ = send(dataOf(process.Stderr, []byte(notice+"\n"))) // the next send fails too
+		}
+	}
 	exit := p.Exit()
 	return send(processEvent{End: endOf(exit, exit.OutOfMemory())})
 }

@@ -56,10 +56,38 @@ func (f *Front) checkOnlyUser(name string) error {
 		"class with full root (kubectl sandbox init --full-root writes one)", own, name)
 }
 
-type runnerKey struct{}
+// changesFiles has the routes by which E2B's SDKs change files.
+var changesFiles = map[string]bool{
+	"POST /files":                     true,
+	"POST /files/with-metadata":       true,
+	"POST " + fileService + "MakeDir": true,
+	"POST " + fileService + "Move":    true,
+	"POST " + fileService + "Remove":  true,
+}
+
+// filesFor lets E2B's SDKs change every path, as they do at E2B, if their user could do the same with sudo.
+func (f *Front) filesFor(r *http.Request, runner *process.Runner) *filesystem.Files {
+	user := runner.Files.User
+	hasSudo := user != nil && user.UID != 0 && user.Name == f.SudoUser
+	if !hasSudo || !fromE2B(r.Header) || !changesFiles[r.Pattern] {
+		return runner.Files
+	}
+	files := *runner.Files
+	files.User = new(*files.User)
+	files.User.AllFiles = true
+	return &files
+}
+
+// caller is in the context of an admitted request.
+type caller struct {
+	runner *process.Runner
+	files  *filesystem.Files
+}
+
+type callerKey struct{}
 
 // runnerOf returns the Runner of an admitted request's user.
-func runnerOf(ctx context.Context) *process.Runner { return ctx.Value(runnerKey{}).(*process.Runner) }
+func runnerOf(ctx context.Context) *process.Runner { return ctx.Value(callerKey{}).(caller).runner }
 
 // filesOf returns the files as an admitted request's user sees them.
-func filesOf(ctx context.Context) *filesystem.Files { return runnerOf(ctx).Files }
+func filesOf(ctx context.Context) *filesystem.Files { return ctx.Value(callerKey{}).(caller).files }

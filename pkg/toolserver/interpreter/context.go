@@ -23,7 +23,7 @@ const (
 	eventDone = "done"
 )
 
-// The names of the errors that are not Python's.
+// The names of the errors that are not the language's own.
 const (
 	ErrorTimeout = "TimeoutError"
 	ErrorDied    = "ContextDied"
@@ -67,12 +67,15 @@ func failure(name, format string, args ...any) Event {
 	return Event{Type: EventError, Name: name, Value: value, Traceback: name + ": " + value}
 }
 
-// Context is one Python process, which is started when it is needed.
+// Context is one process, which is started when it is needed.
 type Context struct {
 	ID string
 	// Dir is empty for the working folder.
 	Dir string
+	// Language is that of code which names only the context.
+	Language string
 
+	program     *program
 	interpreter *Interpreter
 	turn        chan struct{} // full while code runs
 
@@ -83,8 +86,10 @@ type Context struct {
 	closed        bool
 }
 
-func (in *Interpreter) newContext(id, dir string) *Context {
-	return &Context{ID: id, Dir: dir, interpreter: in, turn: make(chan struct{}, 1)}
+func (in *Interpreter) newContext(id string, of language, dir string) *Context {
+	return &Context{
+		ID: id, Dir: dir, Language: of.name, program: of.program, interpreter: in, turn: make(chan struct{}, 1),
+	}
 }
 
 // Restart drops the context's state, and ends the code that runs in it and all processes that its code has started.
@@ -128,7 +133,7 @@ func (c *Context) ensureKernel() (_ *kernel, err error) {
 		return nil, ErrNotFound
 	}
 	if c.kernel == nil {
-		c.kernel, err = c.interpreter.startKernel(c.Dir)
+		c.kernel, err = c.interpreter.startKernel(c.program, c.Dir)
 	}
 	return c.kernel, err
 }
@@ -153,8 +158,8 @@ func (c *Context) run(ctx context.Context, request Request, emit func(Event)) er
 	}
 	if !k.execute(limited, request, emit) {
 		c.dropKernel()
-		died := failure(ErrorDied, "Python ended with exit code %d, and the context's variables are gone. The next code runs in an empty context. %s",
-			k.exit().Code, k.likelyCause())
+		died := failure(ErrorDied, "%s ended with exit code %d, and the context's variables are gone. "+
+			"The next code runs in an empty context. %s", c.program.title, k.exit().Code, k.likelyCause())
 		died.TimedOut = hasTimedOut(limited)
 		died.OutOfMemory = k.outOfMemory()
 		emit(died)

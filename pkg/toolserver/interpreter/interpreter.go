@@ -1,12 +1,13 @@
-// Package interpreter runs Python code in contexts that keep their state, with the image's own Python. It knows neither HTTP nor MCP.
+// Package interpreter runs code in contexts that keep their state, with the image's own Python, bash or Node.js. It
+// knows neither HTTP nor MCP.
 package interpreter
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"os/exec"
 	"slices"
 	"strings"
 	"sync"
@@ -17,11 +18,11 @@ import (
 )
 
 const (
-	// Language is the only one that is run.
+	// Language is the language of code that names none.
 	Language = "python"
-	// DefaultContext is the ID of the context for code that names none. It always exists.
+	// DefaultContext is the ID of the context for Python code that names none. It always exists.
 	DefaultContext = "default"
-	// MaxContexts is how many contexts a sandbox may have.
+	// MaxContexts is how many contexts a sandbox may have. The default ones of other languages may exceed that.
 	MaxContexts = 16
 )
 
@@ -41,46 +42,23 @@ type Interpreter struct {
 	contexts []*Context
 }
 
-// New returns an Interpreter. It starts no Python until there is code to run.
+// New returns an Interpreter. It starts no process until there is code to run.
 func New(runner *process.Runner, memory *memory.Watch) *Interpreter {
 	in := &Interpreter{runner: runner, memory: memory}
-	in.contexts = []*Context{in.newContext(DefaultContext, "")}
+	in.contexts = []*Context{in.newContext(DefaultContext, languages[0], "")}
 	return in
 }
 
-// FindPython returns the path of the image's Python.
-func (in *Interpreter) FindPython() (string, error) {
-	env, _ := in.runner.Environment() // a command reports it if the claim's variables are missing
-	path := env.Get("PATH")
-	for _, name := range []string{"python3", "python"} {
-		if program, err := process.LookPath(name, path, in.runner.Files.Workdir); err == nil {
-			return program, nil
-		}
-	}
-	return "", fmt.Errorf("code needs Python, and this image has neither python3 nor python in its PATH (%s): "+
-		"use an image that has it", path)
-}
+// Create adds a context whose Python code runs in a folder.
+func (in *Interpreter) Create(dir string) (*Context, error) { return in.CreateFor(Language, dir) }
 
-// python builds the process of a context.
-func (in *Interpreter) python(dir string) (*exec.Cmd, error) {
-	program, err := in.FindPython()
+// CreateFor is Create for any language.
+func (in *Interpreter) CreateFor(name, dir string) (*Context, error) {
+	language, err := languageNamed(name)
 	if err != nil {
 		return nil, err
 	}
-	return in.runner.Default().Command(process.Command{Args: []string{program, "-"}, Dir: dir})
-}
-
-// CheckLanguage refuses every language but Python. An empty one means Python.
-func CheckLanguage(language string) error {
-	if slices.Contains([]string{"", Language, "python3", "py"}, strings.ToLower(language)) {
-		return nil
-	}
-	return fmt.Errorf("the language %.40q is not supported: only Python runs in a context, so run other code as a command", language)
-}
-
-// Create adds a context whose code runs in a folder.
-func (in *Interpreter) Create(dir string) (*Context, error) {
-	if _, err := in.python(dir); err != nil {
+	if _, err := in.command(language.program, dir); err != nil {
 		return nil, err
 	}
 	in.mu.Lock()
@@ -88,7 +66,7 @@ func (in *Interpreter) Create(dir string) (*Context, error) {
 	if len(in.contexts) >= MaxContexts {
 		return nil, ErrTooMany
 	}
-	c := in.newContext(strings.ToLower(rand.Text()), dir)
+	c := in.newContext(strings.ToLower(rand.Text()), language, dir)
 	in.contexts = append(in.contexts, c)
 	return c, nil
 }
@@ -110,7 +88,7 @@ func (in *Interpreter) Find(id string) (*Context, error) {
 	return nil, ErrNotFound
 }
 
-// Remove ends a context. The default one is only restarted.
+// Remove ends a context. DefaultContext is only restarted.
 func (in *Interpreter) Remove(c *Context) {
 	if c.ID == DefaultContext {
 		c.Restart()
@@ -132,8 +110,10 @@ func (in *Interpreter) Close() {
 // Request is code to run.
 type Request struct {
 	Code string
-	// Context is the ID of its context; empty for the default one.
+	// Context is the ID of its context; empty for the default one of the language.
 	Context string
+	// Language is empty for that of the context.
+	Language string
 	// Env has variables for this code only.
 	Env map[string]string
 	// Timeout is when the code is interrupted. It includes the wait for earlier code of the context. Zero means never.
@@ -147,12 +127,49 @@ type Request struct {
 // Run runs code after the earlier code of its context, and calls emit for each event, one at a time. If ctx ends or the timeout passes, it
 // interrupts the code and keeps the context. What goes wrong once the code has been sent is an event, and not an error.
 func (in *Interpreter) Run(ctx context.Context, request Request, emit func(Event)) error {
-	c, err := in.Find(request.Context)
+	c, language, err := in.contextFor(request)
 	if err != nil {
 		return err
 	}
+	request.Language = language.name
 	if request.Restart {
 		c.Restart()
 	}
 	return c.run(ctx, request, emit)
+}
+
+// contextFor returns the context and the language of a request.
+func (in *Interpreter) contextFor(request Request) (*Context, language, error) {
+	if request.Context == "" {
+		asked, err := languageNamed(request.Language)
+		if err != nil {
+			return nil, asked, err
+		}
+		return in.defaultContext(asked), asked, nil
+	}
+	c, err := in.Find(request.Context)
+	if err != nil {
+		return nil, language{}, err
+	}
+	asked, err := languageNamed(cmp.Or(request.Language, c.Language))
+	if err == nil && asked.program != c.program {
+		err = fmt.Errorf("%w: the context %s runs %s, and not %s: leave out the context or the language",
+			ErrLanguage, c.ID, c.Language, asked.name)
+	}
+	return c, asked, err
+}
+
+// defaultContext returns the context for code that names only its language, and adds it if it is missing.
+func (in *Interpreter) defaultContext(asked language) *Context {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	for _, c := range in.contexts {
+		if c.ID == asked.program.defaultContext {
+			return c
+		}
+	}
+	first := slices.IndexFunc(languages, func(l language) bool { return l.program == asked.program })
+	c := in.newContext(asked.program.defaultContext, languages[first], "")
+	in.contexts = append(in.contexts, c)
+	return c
 }

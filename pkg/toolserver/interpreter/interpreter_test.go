@@ -21,6 +21,8 @@ import (
 type python struct {
 	*Interpreter
 	t *testing.T
+	// request has all but the code.
+	request Request
 }
 
 // outcome is what one execution has emitted.
@@ -51,7 +53,8 @@ func (p python) run(code string) (out outcome) {
 	p.t.Helper()
 	ctx, cancel := context.WithCancelCause(waittest.Context(p.t))
 	defer cancel(nil)
-	err := p.Run(ctx, Request{Code: code}, func(event Event) {
+	p.request.Code = code
+	err := p.Run(ctx, p.request, func(event Event) {
 		switch event.Type {
 		case EventStdout:
 			out.stdout += event.Text

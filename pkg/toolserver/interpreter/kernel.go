@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -19,25 +18,27 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
 
-// maxEvent is more than sandbox_kernel lets one event have.
+// maxEvent is more than a kernel lets one event have.
 const maxEvent = 9 << 20
 
 // killedCode is the exit code after SIGKILL.
 const killedCode = 128 + int(syscall.SIGKILL)
 
-// kernel is a Python process that runs sandbox_kernel. It reads requests from file descriptor 3, and writes events to
-// 4. Its stdout and stderr are pipes, so that the output of C libraries and of subprocesses is seen too.
+// kernel is the process of a context. It reads requests from file descriptor 3, and writes events to 4. Its stdout and
+// stderr are pipes, so that the output of C libraries and of subprocesses is seen too.
 type kernel struct {
+	program  *program
 	process  *process.Process
 	memory   *memory.Watch
 	requests *os.File
 	events   chan Event // closed when no more can be read
 	closed   chan struct{}
 	close    func()
-	exit     func() process.Exit // waits until Python has ended
+	exit     func() process.Exit // waits until the process has ended
 
 	// Only the caller of execute uses these.
 	calls            int
+	lastCall         process.Call
 	ignoredInterrupt bool
 
 	mu      sync.Mutex  // held while an event is emitted
@@ -47,22 +48,22 @@ type kernel struct {
 
 var outputEvents = map[process.Stream]string{process.Stdout: EventStdout, process.Stderr: EventStderr}
 
-func (in *Interpreter) startKernel(dir string) (*kernel, error) {
-	cmd, err := in.python(dir)
+func (in *Interpreter) startKernel(p *program, dir string) (*kernel, error) {
+	cmd, err := in.command(p, dir)
 	if err != nil {
 		return nil, err
 	}
-	k := &kernel{memory: in.memory, events: make(chan Event), closed: make(chan struct{})}
+	k := &kernel{program: p, memory: in.memory, events: make(chan Event), closed: make(chan struct{})}
 	requestsIn, requestsOut, requestsErr := os.Pipe()
 	eventsIn, eventsOut, eventsErr := os.Pipe()
 	cmd.ExtraFiles = []*os.File{requestsIn, eventsOut}
 	if err = errors.Join(requestsErr, eventsErr); err == nil {
-		k.process, err = in.runner.Start(process.Spec{Cmd: cmd, Stdin: strings.NewReader(bootstrap), Output: k.output})
+		k.process, err = in.runner.Start(process.Spec{Cmd: cmd, Stdin: strings.NewReader(p.stdin), Output: k.output})
 	}
 	closeAll(cmd.ExtraFiles...)
 	if err != nil {
 		closeAll(requestsOut, eventsIn)
-		return nil, fmt.Errorf("starting Python: %w", err)
+		return nil, fmt.Errorf("starting %s: %w", p.title, err)
 	}
 	k.requests = requestsOut
 	k.close = sync.OnceFunc(func() {
@@ -78,17 +79,17 @@ func (in *Interpreter) startKernel(dir string) (*kernel, error) {
 	return k, nil
 }
 
-// kill ends Python and all its descendants.
+// kill ends the kernel and all its descendants.
 func (k *kernel) kill() {
 	k.process.Kill()
 	k.close()
 }
 
-// killLastCall ends Python and what its last execution has started. It returns a function that kills what earlier ones
-// have started; nil if nothing is left.
+// killLastCall ends the kernel and what its last execution has started. It returns a function that kills what earlier
+// ones have started; nil if nothing is left.
 func (k *kernel) killLastCall() (killRest func()) {
 	defer k.close()
-	return k.process.Call(k.calls).KillWithProcess()
+	return k.lastCall.KillWithProcess()
 }
 
 func closeAll(files ...*os.File) {
@@ -135,23 +136,26 @@ func (k *kernel) setEmit(emit func(Event)) {
 	k.emit = emit
 }
 
+// send begins a call.
+func (k *kernel) send(request Request) process.Call {
+	k.calls++
+	if k.program.marksCalls {
+		k.lastCall = k.process.Call(k.calls)
+	} else {
+		k.lastCall = k.process.UnmarkedCall()
+	}
+	message := k.program.encode(execution{Request: request, count: k.calls, mark: k.lastCall.Mark()})
+	go func() { _, _ = k.requests.Write(message) }() // If it fails, the events end too.
+	return k.lastCall
+}
+
 // execute runs code, and returns false if the kernel has died.
 func (k *kernel) execute(ctx context.Context, request Request, emit func(Event)) bool {
 	k.setEmit(emit)
 	defer k.setEmit(nil)
-	k.calls++
-	call := k.process.Call(k.calls)
-	messages := []any{map[string]any{"code": request.Code, "env": request.Env, "e2b": request.E2B, "mark": call.Mark()}}
-	if k.calls == 1 {
-		messages = slices.Insert(messages, 0, any(kernelSources()))
-	}
-	go func() {
-		for _, message := range messages {
-			_ = json.NewEncoder(k.requests).Encode(message) // If it fails, the events end too.
-		}
-	}()
+	call := k.send(request)
 	var interrupted, failed bool
-	var interrupt <-chan struct{} // An interrupt would be lost, or end Python, before the code has begun.
+	var interrupt <-chan struct{} // An interrupt would be lost, or end the kernel, before the code has begun.
 	var giveUp <-chan time.Time
 	for ended := ctx.Done(); ; {
 		select {
@@ -177,7 +181,7 @@ func (k *kernel) execute(ctx context.Context, request Request, emit func(Event))
 			}
 			failed = failed || event.Type == EventError
 			k.pass(event)
-		case <-ended: // This bounds a Python that never begins.
+		case <-ended: // This bounds a kernel that never begins.
 			ended = nil
 			if giveUp == nil {
 				giveUp = time.After(startGrace)
@@ -194,7 +198,7 @@ func (k *kernel) execute(ctx context.Context, request Request, emit func(Event))
 	}
 }
 
-// startGrace is how long Python may still take to start when its caller has given up.
+// startGrace is how long a kernel may still take to start when its caller has given up.
 const startGrace = 30 * time.Second
 
 // pass emits an event after the output that preceded it.

@@ -10,6 +10,8 @@ const callBits mark = 1<<24 - 1
 type Call struct {
 	process *Process
 	mark    mark // zero if the process has none
+	// earlier has the processes that ran before an UnmarkedCall, and is nil for any other.
+	earlier *[]entry
 }
 
 // CallMark tells a process how to mark the descendants of a Call: it sets its own soft limit of Resource to During when
@@ -27,6 +29,12 @@ func (p *Process) Call(number int) Call {
 		return Call{process: p}
 	}
 	return Call{process: p, mark: p.mark + 1 + mark(number)%callBits}
+}
+
+// UnmarkedCall begins a call to a process that cannot set a mark. Its descendants are those that do not run yet, and
+// have no ancestor that does. That includes an orphan which an earlier descendant leaves meanwhile.
+func (p *Process) UnmarkedCall() Call {
+	return Call{process: p, mark: p.mark, earlier: new(otherProcesses())}
 }
 
 // Mark returns nil if this system has no marks. Then calls cannot be told apart.
@@ -81,9 +89,11 @@ func (c Call) withProcess() []int {
 func (c Call) descendants() []int {
 	var found []int
 	unmarked := map[int][]int{} // by their parents
-	for _, e := range otherProcesses() {
+	all := otherProcesses()
+	spared := c.ofEarlierCalls(all)
+	for _, e := range all {
 		switch {
-		case e.pid == c.process.PID:
+		case e.pid == c.process.PID, spared[e.pid]:
 		case e.mark == 0:
 			unmarked[e.parent] = append(unmarked[e.parent], e.pid)
 		case e.mark == c.process.mark && callMarkOf(e.pid) == c.mark:
@@ -92,6 +102,27 @@ func (c Call) descendants() []int {
 	}
 	for i := 0; i < len(found); i++ {
 		found = append(found, unmarked[found[i]]...)
+	}
+	return found
+}
+
+// ofEarlierCalls returns the processes that ran before an UnmarkedCall, and their descendants.
+func (c Call) ofEarlierCalls(all []entry) map[int]bool {
+	if c.earlier == nil {
+		return nil
+	}
+	found := map[int]bool{}
+	for _, e := range *c.earlier {
+		found[e.pid] = e.pid != c.process.PID && (e.mark == c.mark || e.parent == c.process.PID)
+	}
+	for grown := true; grown; {
+		grown = false
+		for _, e := range all {
+			if found[e.parent] && !found[e.pid] {
+				found[e.pid] = true
+				grown = true
+			}
+		}
 	}
 	return found
 }

@@ -159,6 +159,9 @@ func (p *Process) Wait(ctx context.Context) Exit {
 // IgnoreEarlierKills leaves the kernel's kills so far out of the Exit, for a process that has just proven to be alive.
 func (p *Process) IgnoreEarlierKills() { p.kernelKillsBefore.Store(int64(p.kernelKills())) }
 
+// HasTerminal reports whether the process was started with a terminal.
+func (p *Process) HasTerminal() bool { return p.terminal }
+
 func (p *Process) checkAlive() error {
 	select {
 	case <-p.reaped:

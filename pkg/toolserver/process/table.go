@@ -56,6 +56,18 @@ type Job struct {
 // Attach returns a reader that begins at an offset, or at Unread.
 func (j *Job) Attach(offset int64) *Reader { return j.output.attach(offset) }
 
+// Tail returns the last bytes of the output, which stay unread.
+func (j *Job) Tail(size int) []byte {
+	j.output.mu.Lock()
+	defer j.output.mu.Unlock()
+	var last []byte
+	for _, chunk := range j.output.chunks {
+		last = append(last, chunk.Data...)
+		last = last[max(len(last)-size, 0):]
+	}
+	return last
+}
+
 // Running reports whether the process runs, or has output that is not in the buffer yet.
 func (j *Job) Running() bool {
 	select {

@@ -109,6 +109,9 @@ func (s *Service) apply(asked order, body io.Reader) error {
 			return err
 		}
 	}
+	if s.config.RemoveStaleLocks && asked.start {
+		removeStaleLocks("/")
+	}
 	if template == "" || s.config.Template == nil {
 		return nil
 	}

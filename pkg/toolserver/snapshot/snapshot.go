@@ -35,6 +35,8 @@ type Config struct {
 	Template Template
 	// Stage is nil if the sandbox runs no builds.
 	Stage Stage
+	// RemoveStaleLocks removes pid files and the locks of X servers after a restore, unless that is for a build.
+	RemoveStaleLocks bool
 }
 
 // Stage is the part of a build that runs in a sandbox.

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"log"
+	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
@@ -40,6 +40,7 @@ type Current struct {
 
 	mu       sync.Mutex
 	settings *Settings // nil if the sandbox is not from a template
+	failure  error     // of the start command, until a caller has been told
 }
 
 // Get returns the settings, which are empty if the sandbox is not from a template.
@@ -88,10 +89,33 @@ func (c *Current) Adopt(encoded string, start bool) error {
 	}
 	c.OnAdopt(settings.Runner(c.Base))
 	if err != nil && !built {
-		log.Printf("the sandbox runs without the start command of its template: %q", err)
+		c.noteFailure(err)
 		return nil
 	}
 	return err
+}
+
+func (c *Current) noteFailure(err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.failure == nil {
+		log.Printf("the sandbox runs without the start command of its template: %q", err)
+	}
+	c.failure = err
+}
+
+// AddFailure adds a failure of the start command to a notice, which may be empty. It reports each failure once.
+func (c *Current) AddFailure(notice string) string {
+	if c == nil {
+		return notice
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.failure != nil {
+		notice = strings.TrimSpace(notice + " The sandbox runs, but " + strings.ToValidUTF8(c.failure.Error(), ""))
+		c.failure = nil
+	}
+	return notice
 }
 
 // start runs the start command, and waits until the ready command succeeds.
@@ -106,44 +130,43 @@ func (c *Current) start(settings Settings) error {
 	if len(settings.Start) == 0 {
 		return awaitReady(waiting, runner, settings.Ready)
 	}
-	job, output, err := c.startJob(runner, settings.Start)
+	job, err := c.startJob(runner, settings.Start)
 	if err != nil {
 		return fmt.Errorf("the start command of its template cannot run: %w", err)
 	}
 	ctx, fail := context.WithCancelCause(waiting)
 	defer fail(nil)
 	go func() {
-		if err := follow(ctx, job, output); err != nil {
-			fail(err)
+		exit := job.Exit()
+		if exit.Code == 0 { // it may have left a server running
+			return
 		}
+		err := fmt.Errorf("the start command of its template has exited with %d: %s", exit.Code, job.Tail(maxQuote))
+		if !wasStopped(exit) {
+			c.noteFailure(err)
+		}
+		fail(err)
 	}()
 	return awaitReady(ctx, runner, settings.Ready)
 }
 
-func (c *Current) startJob(runner *process.Runner, args []string) (*process.Job, *process.Reader, error) {
+func (c *Current) startJob(runner *process.Runner, args []string) (*process.Job, error) {
 	cmd, err := runner.Command(process.Command{Args: args})
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	return c.Processes.Start(process.Spec{Cmd: cmd}, process.Description{Program: args[0], Args: args[1:], Tag: startTag})
+	asked := process.Description{Program: args[0], Args: args[1:], Tag: startTag}
+	job, output, err := c.Processes.Start(process.Spec{Cmd: cmd}, asked)
+	if err == nil {
+		output.Close()
+	}
+	return job, err
 }
 
-// follow returns an error if the start command fails before ctx ends. One that succeeds may have left a server running.
-func follow(ctx context.Context, job *process.Job, output *process.Reader) error {
-	defer output.Close()
-	var last []byte
-	for ctx.Err() == nil {
-		chunk, err := output.Next(ctx)
-		if errors.Is(err, io.EOF) && job.Exit().Code != 0 {
-			return fmt.Errorf("the start command of its template has exited with %d: %s", job.Exit().Code, last)
-		}
-		if err != nil {
-			break
-		}
-		last = append(last, chunk.Data...)
-		last = last[max(len(last)-maxQuote, 0):]
-	}
-	return nil
+// wasStopped reports whether somebody has ended a process on purpose.
+func wasStopped(exit process.Exit) bool {
+	stops := []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGKILL}
+	return slices.Contains(stops, syscall.Signal(exit.Code-128)) && !exit.OutOfMemory()
 }
 
 func awaitReady(ctx context.Context, runner *process.Runner, ready []string) error {

@@ -74,7 +74,16 @@ func TestAdopt_AFailedStartRefusesOnlyANewSandbox(t *testing.T) {
 			c.ReadyTimeout = time.Millisecond
 		}
 		assert.NoError(t, c.Adopt(encode(settings), true), want)
+		assert.Contains(t, c.AddFailure(""), want)
 		settings.Built = true
 		assert.ErrorContains(t, c.Adopt(encode(settings), true), want)
 	}
+}
+
+func TestAddFailure_ReportsAStartCommandThatFailsLater_Once(t *testing.T) {
+	c := newCurrent(t, func(*process.Runner) {})
+	require.NoError(t, c.Adopt(encode(Settings{Start: sh("echo why; exit 4"), Built: true}), true))
+	const want = "Earlier. The sandbox runs, but the start command of its template has exited with 4: why"
+	require.Eventually(t, func() bool { return c.AddFailure("Earlier.") == want }, time.Minute, time.Millisecond)
+	assert.Empty(t, c.AddFailure(""))
 }

@@ -6,9 +6,9 @@ import (
 	"runtime"
 )
 
-// Assume gives the calling goroutine the user's permissions, and no capabilities unless it is root, until the same
-// goroutine calls restore. Goroutines that it starts do not get them. It holds a thread meanwhile, so it must not wait
-// for a client.
+// Assume gives the calling goroutine the user's permissions, and no capabilities unless it is root or has AllFiles,
+// until the same goroutine calls restore. Goroutines that it starts do not get them. It holds a thread meanwhile, so it
+// must not wait for a client.
 //
 // Assume panics rather than go on as root. That cannot happen to a user that has passed Check.
 func (u *User) Assume() (restore func()) {

@@ -20,7 +20,21 @@ func (u *User) applyToThread() error {
 	if err := setEffectiveID(unix.SYS_SETRESGID, u.GID); err != nil {
 		return err
 	}
-	return setEffectiveID(unix.SYS_SETRESUID, u.UID)
+	if err := setEffectiveID(unix.SYS_SETRESUID, u.UID); err != nil || !u.AllFiles || u.UID == 0 {
+		return err
+	}
+	return raiseFileCapabilities()
+}
+
+// raiseFileCapabilities lasts until the thread's user changes again.
+func raiseFileCapabilities() error {
+	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
+	var sets [2]unix.CapUserData
+	if err := unix.Capget(&header, &sets[0]); err != nil {
+		return err
+	}
+	sets[0].Effective = sets[0].Permitted & (1<<unix.CAP_CHOWN | 1<<unix.CAP_DAC_OVERRIDE | 1<<unix.CAP_FOWNER)
+	return unix.Capset(&header, &sets[0])
 }
 
 func setEffectiveID(call uintptr, id uint32) error {

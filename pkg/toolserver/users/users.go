@@ -24,6 +24,9 @@ type User struct {
 	// Groups are the supplementary groups.
 	Groups []uint32
 	Home   string
+	// AllFiles lets a goroutine that assumes the user reach every file, as root does. New files still belong to the user.
+	// It has no effect on processes.
+	AllFiles bool `json:"-"`
 }
 
 // Credential returns what starts a process as the user. Unless that is root, the process has no capabilities, but keeps

@@ -39,7 +39,7 @@ const (
 
 // programs holds the paths of what is built or installed while the network can still be reached.
 type programs struct {
-	Root, Kubectl, Nginx string
+	Root, Kubectl, Nginx, Tinyproxy string
 	// Node and DataPython come from conda-forge. They are empty on a machine without micromamba.
 	Node, DataPython string
 	// NewestPython does too.
@@ -133,9 +133,11 @@ func install(ctx context.Context) (programs, error) {
 		p.Kubectl, err = findKubectl(ctx, p.Root)
 		return err
 	})
-	group.Go(func() (err error) {
-		p.Nginx, err = installNginx(ctx, p.Root)
-		return err
+	p.Nginx = filepath.Join(p.Root, "bin/debian/bin/nginx")
+	p.Tinyproxy = filepath.Join(p.Root, "bin/debian/bin/tinyproxy")
+	group.Go(func() error {
+		return errors.Join(image.UnpackDebianProgram(ctx, "nginx", p.Nginx),
+			image.UnpackDebianProgram(ctx, "tinyproxy-bin", p.Tinyproxy))
 	})
 	group.Go(func() error {
 		repository := &framework.Cluster{Root: p.Root}

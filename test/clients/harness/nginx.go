@@ -1,7 +1,6 @@
 package harness
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -17,8 +16,6 @@ import (
 	"github.com/stretchr/testify/require"
 	certutil "k8s.io/client-go/util/cert"
 	"sigs.k8s.io/yaml"
-
-	"github.com/altairalabs/omnia-sandboxes/hack/image"
 )
 
 const annotationPrefix = "nginx.ingress.kubernetes.io/"
@@ -71,12 +68,6 @@ type Nginx struct {
 	Address, Certificate string
 }
 
-// installNginx unpacks the program, so that no service is started.
-func installNginx(ctx context.Context, root string) (string, error) {
-	program := filepath.Join(root, "bin", "debian", "bin", "nginx")
-	return program, image.UnpackDebianProgram(ctx, "nginx", program)
-}
-
 // ChartAnnotations returns the annotations that the chart gives an Ingress for ingress-nginx.
 func ChartAnnotations(t *testing.T) map[string]string {
 	t.Helper()
@@ -105,21 +96,28 @@ func StartNginx(t *testing.T, annotations map[string]string, directives string) 
 	for name, value := range settings {
 		marks = append(marks, "{"+name+"}", value)
 	}
-	certificate, key, err := certutil.GenerateSelfSignedCertKey("127.0.0.1", nil, []string{"*.previews.localhost"})
+	wildcards := []string{"*.previews.localhost", "*." + Domain}
+	certificate, key, err := certutil.GenerateSelfSignedCertKey("127.0.0.1", nil, wildcards)
 	require.NoError(t, errors.Join(err,
 		os.WriteFile(n.Certificate, certificate, 0o600),
 		os.WriteFile(filepath.Join(dir, "tls.key"), key, 0o600),
 		os.WriteFile(filepath.Join(dir, "nginx.conf"), []byte(strings.NewReplacer(marks...).Replace(nginxConfig)), 0o600)))
 
-	cmd := exec.CommandContext(t.Context(), running.Nginx, "-p", dir, "-c", "nginx.conf", "-e", "stderr")
+	startServer(t, n.Address, running.Nginx, "-p", dir, "-c", "nginx.conf", "-e", "stderr")
+	return n
+}
+
+// startServer runs a program until the test ends, and returns once it listens.
+func startServer(t *testing.T, address, program string, args ...string) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), program, args...)
 	cmd.Stderr = t.Output()
 	require.NoError(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() }) // the end of the test has killed it
 	require.Eventually(t, func() bool {
-		conn, err := net.Dial("tcp", n.Address)
+		conn, err := net.Dial("tcp", address)
 		return err == nil && conn.Close() == nil
-	}, Patience, 20*time.Millisecond, "nginx does not listen")
-	return n
+	}, Patience, 20*time.Millisecond, "%s does not listen", program)
 }
 
 // Exports is the beginning of a script whose Python and TypeScript programs reach the gateway through nginx.

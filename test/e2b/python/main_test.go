@@ -23,6 +23,7 @@ func TestMain(m *testing.M) {
 			os.Exit(1)
 		}
 	}
+	harness.PreviewDomain = harness.Domain
 	os.Exit(harness.Main(m))
 }
 
@@ -79,4 +80,23 @@ func TestPython_Templates(t *testing.T) {
 	output := ns.Run("export STRANGERS_KEY="+stranger.Key+"; "+pytest, "newest", "test_templates.py")
 	t.Log(output)
 	assert.Regexp(t, `[1-9]\d* passed`, output)
+}
+
+func TestOnlyTheDomainAndAKey(t *testing.T) {
+	t.Parallel()
+	harness.RequireConda(t)
+	exports := harness.ServeDomain(t)
+	for _, environment := range []string{"newest", "crewai", "oldest"} {
+		t.Run(environment, func(t *testing.T) {
+			output := harness.NewNamespace(t, "--e2b", "--full-root").Run(exports+pytest, environment, "test_domain.py")
+			t.Log(output)
+			assert.Regexp(t, `[1-9]\d* passed`, output)
+		})
+	}
+	t.Run("JavaScript", func(t *testing.T) {
+		const script = `cd test/e2b; "$NEWEST_NODE" --test --test-force-exit --test-reporter=spec domain.test.js`
+		output := harness.NewNamespace(t, "--e2b", "--full-root").Run(exports + script)
+		t.Log(output)
+		assert.Regexp(t, `pass [1-9]`, output)
+	})
 }

@@ -76,6 +76,6 @@ def test_contexts(sandbox):
 
 
 def test_other_languages_are_refused(sandbox):
-    assert "only Python" in sandbox.run_code("1", language="r").error.value
-    with pytest.raises(NotFoundException, match="only Python"):
+    assert "not supported" in sandbox.run_code("1", language="r").error.value
+    with pytest.raises(NotFoundException, match="not supported"):
         sandbox.create_code_context(language="r")

@@ -82,3 +82,22 @@ def test_sandboxes_and_their_forks_are_listed_under_their_own_template(sdk):
     assert listed(name) == own
     for each in plain | own | pinned:
         sdk.Sandbox.kill(each)
+
+
+def test_whatever_a_create_accepts_exists_and_is_listed():
+    source = e2b.Sandbox.create(memory_mb=768, request_timeout=PATIENCE)
+    snapshots = [source.create_snapshot(name=name).snapshot_id for name in ("snap-1", "base", "tagged:v1", None)]
+    source.kill()
+    unnamed = snapshots[-1].split(":")[0]
+    pages = e2b.Template.list(limit=2)
+    listed = {}
+    while pages.has_next:
+        listed.update({name: template for template in pages.next_items() for name in template.names})
+
+    for name in ("base", "code-interpreter-v1", "shell", "snap-1", "base:default", "tagged:v1", unnamed):
+        assert e2b.Template.exists(name), name
+        with e2b.Sandbox.create(name, request_timeout=PATIENCE) as sandbox:
+            info = sandbox.get_info()
+        assert (info.cpu_count, info.memory_mb) == (listed[name].cpu_count, listed[name].memory_mb), name
+    assert not any(e2b.Template.exists(name) for name in ("missing", "shell:v1", "tagged:v2"))
+    assert not e2b.Template.exists("snap-1", api_key=os.environ["STRANGERS_KEY"])

@@ -42,7 +42,8 @@ def sandboxes(state: str | None = None, **metadata: str) -> list[SandboxInfo]:
 
 
 def delete_pod(sandbox: Sandbox) -> None:
-    kubectl("delete", "pod", "--wait=false", sandbox.files.read("/proc/sys/kernel/hostname").strip())
+    address = sandbox.commands.run("hostname -i").stdout.split()[0]
+    assert "deleted" in kubectl("delete", "pod", "--wait=false", f"--field-selector=status.podIP={address}")
 
 
 def write_task(

@@ -52,6 +52,9 @@ type SandboxClassSpecApplyConfiguration struct {
 	// working directory. With toolServer and without fullRoot, it defaults to the first of these that exists: the
 	// workspace, the first scratch volume, /tmp.
 	WorkingDir *string `json:"workingDir,omitempty"`
+	// hostname is the host name of all the class's pods, a DNS label. Defaults to each pod's name, which changes at a
+	// resume. Programs such as Chromium refuse files that they have locked under another name.
+	Hostname *string `json:"hostname,omitempty"`
 	// ports are the ports that the sandbox serves (1 to 8). A ToolRegistry handler refers to them by name. They are immutable.
 	Ports []ClassPortApplyConfiguration `json:"ports,omitempty"`
 	// toolServer runs the built-in tool server, sandbox-tools, instead of the image's entrypoint. It lets any image run commands
@@ -208,6 +211,14 @@ func (b *SandboxClassSpecApplyConfiguration) WithUserNamespace(value sandboxv1al
 // If called multiple times, the WorkingDir field is set to the value of the last call.
 func (b *SandboxClassSpecApplyConfiguration) WithWorkingDir(value string) *SandboxClassSpecApplyConfiguration {
 	b.WorkingDir = &value
+	return b
+}
+
+// WithHostname sets the Hostname field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Hostname field is set to the value of the last call.
+func (b *SandboxClassSpecApplyConfiguration) WithHostname(value string) *SandboxClassSpecApplyConfiguration {
+	b.Hostname = &value
 	return b
 }
 

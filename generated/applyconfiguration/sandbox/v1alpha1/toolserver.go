@@ -31,6 +31,12 @@ type ToolServerApplyConfiguration struct {
 	// previewAddress is the address that a web application sees in the requests of a preview: Localhost or Forwarded.
 	// Defaults to Forwarded.
 	PreviewAddress *sandboxv1alpha1.PreviewAddress `json:"previewAddress,omitempty"`
+	// removeStaleLocks removes the pid files below /run, and the locks of X servers in /tmp, whenever a snapshot has been
+	// restored. Servers then start as they do after a reboot.
+	RemoveStaleLocks *bool `json:"removeStaleLocks,omitempty"`
+	// gitBaseline turns a sandbox's copy of a project into a git repository with one commit, so that git status and git
+	// diff show the agent's changes. It has no effect if the image lacks git, or the project has a .git.
+	GitBaseline *bool `json:"gitBaseline,omitempty"`
 }
 
 // ToolServerApplyConfiguration constructs a declarative configuration of the ToolServer type for use with
@@ -84,5 +90,21 @@ func (b *ToolServerApplyConfiguration) WithPublicPreviews(value bool) *ToolServe
 // If called multiple times, the PreviewAddress field is set to the value of the last call.
 func (b *ToolServerApplyConfiguration) WithPreviewAddress(value sandboxv1alpha1.PreviewAddress) *ToolServerApplyConfiguration {
 	b.PreviewAddress = &value
+	return b
+}
+
+// WithRemoveStaleLocks sets the RemoveStaleLocks field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the RemoveStaleLocks field is set to the value of the last call.
+func (b *ToolServerApplyConfiguration) WithRemoveStaleLocks(value bool) *ToolServerApplyConfiguration {
+	b.RemoveStaleLocks = &value
+	return b
+}
+
+// WithGitBaseline sets the GitBaseline field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the GitBaseline field is set to the value of the last call.
+func (b *ToolServerApplyConfiguration) WithGitBaseline(value bool) *ToolServerApplyConfiguration {
+	b.GitBaseline = &value
 	return b
 }

@@ -29,7 +29,8 @@
     {{- if and (or (.gateway.ingress).enabled (.gateway.httpRoute).enabled) (not .gateway.enabled) }}
       {{- fail "gateway.ingress and gateway.httpRoute lead to the gateway: set gateway.enabled=true" }}
     {{- end }}
-    {{- if and (.gateway.ingress).enabled (not .gateway.ingress.host) }}
+    {{- $onlyWildcard := and (.gateway.previews).domain (not (.gateway.ingress).tlsSecret) }}
+    {{- if and (.gateway.ingress).enabled (not .gateway.ingress.host) (not $onlyWildcard) }}
       {{- fail "gateway.ingress.host is empty: set it to the gateway's name, such as sandboxes.example.com" }}
     {{- end }}
     {{- if and (.gateway.httpRoute).enabled (not .gateway.httpRoute.parentRefs) }}

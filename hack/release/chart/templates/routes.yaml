@@ -49,7 +49,7 @@ spec:
     {{- end }}
   {{- end }}
   rules:
-    {{- range prepend $wildcard $ingress.host }}
+    {{- range compact (prepend $wildcard $ingress.host) }}
     - host: {{ quote . }}
       http:
         paths:

@@ -66,7 +66,7 @@ func (w *worker) start(ctx context.Context, container corev1.Container) (*proces
 		if err := unix.Unshare(unix.CLONE_NEWNS | unix.CLONE_NEWUTS | unix.CLONE_NEWIPC); err != nil {
 			return err
 		}
-		err := errors.Join(netns.Set(w.network), unix.Sethostname([]byte(w.pod.Name)), limitEscalation(container),
+		err := errors.Join(netns.Set(w.network), unix.Sethostname([]byte(w.hostname())), limitEscalation(container),
 			w.buildRoot(root, image), w.mountVolumes(root, container.VolumeMounts))
 		if err != nil {
 			return err
@@ -86,6 +86,8 @@ func (w *worker) start(ctx context.Context, container corev1.Container) (*proces
 	}()
 	return p, nil
 }
+
+func (w *worker) hostname() string { return cmp.Or(w.pod.Spec.Hostname, w.pod.Name) }
 
 // limitEscalation applies allowPrivilegeEscalation to the calling thread, and so to its children.
 func limitEscalation(container corev1.Container) error {
@@ -115,7 +117,7 @@ func (w *worker) command(ctx context.Context, root string, container corev1.Cont
 		args = append(args, unescape(arg))
 	}
 	cmd := exec.CommandContext(ctx, "unshare", args...)
-	cmd.Env = append([]string{"PATH=" + image.Path, "HOSTNAME=" + w.pod.Name}, image.Env...)
+	cmd.Env = append([]string{"PATH=" + image.Path, "HOSTNAME=" + w.hostname()}, image.Env...)
 	for _, variable := range container.Env {
 		value := unescape(variable.Value)
 		if from := variable.ValueFrom; from != nil && from.FieldRef != nil {
@@ -180,7 +182,7 @@ func (w *worker) buildRoot(root string, image Image) error {
 	}
 	terminals, message := filepath.Join(root, "dev/pts"), filepath.Join(root, corev1.TerminationMessagePathDefault)
 	sharedMemory := filepath.Join(w.dir, "shm") // it belongs to the pod, and outlives a container
-	hosts := fmt.Appendf(nil, "127.0.0.1 localhost\n%s %s\n", w.pod.Status.PodIP, w.pod.Name)
+	hosts := fmt.Appendf(nil, "127.0.0.1 localhost\n%s %s\n", w.pod.Status.PodIP, w.hostname())
 	return errors.Join(append(errs,
 		os.Mkdir(filepath.Join(root, "proc"), 0o755),
 		os.Mkdir(terminals, 0o755), unix.Mount("devpts", terminals, "devpts", 0, "newinstance,ptmxmode=0666"),

@@ -95,8 +95,8 @@ class Package(unittest.TestCase):
         self.assertEqual(run("while True: pass", timeout=0.5).error.name, "TimeoutError")
         self.assertEqual(run("x + 22").text, "42")
         self.assertEqual(run("x", context=self.sandbox.code_contexts.create()).error.name, "NameError")
-        with self.assertRaisesRegex(SandboxError, "only Python"):
-            run("1", language="js")
+        with self.assertRaisesRegex(SandboxError, "not supported"):
+            run("1", language="r")
 
     def test_list_and_lifetime(self):
         self.sandbox.end_after(1800)

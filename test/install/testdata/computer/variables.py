@@ -43,7 +43,7 @@ def suspend_under_a_reader():
 
 pooled = kubectl("get pods -o jsonpath={..items[*].metadata.name}").split()
 sandbox = Sandbox.create("my-agent", "variables", envs={"API_KEY": secret}, metadata={"user": "a b"})
-pod = sandbox.commands.run("hostname").stdout.strip()
+pod = kubectl("get sbx --field-selector spec.claimRef.name!= -o jsonpath={..status.podName}").strip()
 print("from the pool:", pod in pooled, sandbox.commands.run("echo $API_KEY").stdout == secret + "\n")
 
 survives("in a new pod", lambda: kubectl(f"delete pod {pod}"))

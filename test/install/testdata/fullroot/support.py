@@ -24,3 +24,9 @@ def output_of(sandbox: Sandbox, command: str, **options: Any) -> str:
 
 def kubectl(*arguments: str) -> str:
     return subprocess.check_output(["kubectl", "--namespace", NAMESPACE, *arguments], text=True).strip()
+
+
+def pod_of(sandbox: Sandbox) -> str:
+    of_session = f"--field-selector=spec.sessionID={sandbox.session}"
+    name = kubectl("get", "sbclaim", of_session, "-o", "jsonpath={..status.sandboxName}")
+    return kubectl("get", "sbx", name, "-o", "jsonpath={.status.podName}")

@@ -4,18 +4,18 @@ import subprocess
 import time
 
 from omnia_sandboxes import CommandResult, Interrupted, NotReady, Sandbox
-from support import NAMESPACE, kubectl, output_of
+from support import NAMESPACE, kubectl, pod_of
 
 
 def restart_container(sandbox: Sandbox) -> None:
-    pod = output_of(sandbox, "hostname")
+    pod = pod_of(sandbox)
     # The exec may end with the container, so its exit code says nothing.
     subprocess.run(["kubectl", "exec", "--namespace", NAMESPACE, pod, "--", "kill", "1"], check=False)
     kubectl("wait", "pod", pod, "--for=jsonpath={.status.containerStatuses[0].restartCount}=1", "--timeout=2m")
 
 
 def delete_pod(sandbox: Sandbox) -> None:
-    kubectl("delete", "pod", output_of(sandbox, "hostname"))
+    kubectl("delete", "pod", pod_of(sandbox))
 
 
 def after_loss(sandbox: Sandbox, command: str) -> CommandResult:

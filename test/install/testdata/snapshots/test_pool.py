@@ -4,7 +4,7 @@ import unittest
 
 from losses import after_loss, restart_container
 from omnia_sandboxes import Sandbox
-from support import RUNTIME, kubectl, output_of
+from support import RUNTIME, kubectl, output_of, pod_of
 
 
 class PoolTest(unittest.TestCase):
@@ -17,12 +17,12 @@ class PoolTest(unittest.TestCase):
 
         created = Sandbox.create(RUNTIME, snapshot="base", memory="512Mi")
         self.assertEqual(output_of(created, changes), "changed")
-        self.assertIn(output_of(created, "hostname"), pooled)
+        self.assertIn(pod_of(created), pooled)
 
         created.files.write("/second", "generation")
         (fork,) = created.fork()
         self.assertEqual(output_of(fork, f"{changes} && cat /second"), "changed\ngeneration")
-        self.assertIn(output_of(fork, "hostname"), pooled)
+        self.assertIn(pod_of(fork), pooled)
 
         # Its pod was not created for a snapshot, and the fork's snapshot has been deleted.
         restart_container(fork)

@@ -5,7 +5,7 @@ import unittest
 from losses import after_loss, delete_pod, restart_container
 from omnia_sandboxes import Sandbox, SandboxError
 from store import archives
-from support import RUNTIME, kubectl, output_of
+from support import RUNTIME, kubectl, output_of, pod_of
 from test_forks import START, query
 
 # PostgreSQL has its shared memory in /dev/shm.
@@ -36,7 +36,7 @@ class SuspensionsTest(unittest.TestCase):
         output_of(sandbox, install, timeout=600)
         output_of(sandbox, START, timeout=120)
         query(sandbox, "create table notes (text text); insert into notes values ('first')")
-        pod = output_of(sandbox, "hostname")
+        pod = pod_of(sandbox)
 
         sandbox.suspend()
         first = snapshot_of(sandbox)

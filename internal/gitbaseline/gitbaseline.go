@@ -1,0 +1,105 @@
+// Package gitbaseline turns a sandbox's copy of a project into a git repository, so that an agent can see its changes.
+package gitbaseline
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+)
+
+const (
+	// Notice is what the agent must know.
+	Notice = "Only the files of the working tree count as your work. Commits, branches and stashes are discarded."
+	// Marker is a file in the .git of a complete baseline. That has no reflog until the agent commits or switches.
+	Marker = "sandbox-baseline"
+	// unfinished is the Marker's name until then, so that a restart begins again.
+	unfinished = Marker + ".unfinished"
+
+	// timeout limits how long a large project or a slow volume delays the sandbox.
+	timeout  = time.Minute
+	maxQuote = 500
+)
+
+// git has the settings that apply only to the baseline.
+var git = []string{
+	"git", "-c", "core.logAllRefUpdates=false", "-c", "core.hooksPath=/dev/null",
+	"-c", "gc.auto=0", "-c", "maintenance.auto=false",
+}
+
+var steps = [][]string{
+	{"-c", "init.defaultBranch=main", "init", "--quiet"},
+	{"config", "core.logAllRefUpdates", "true"},
+	{"config", "user.name", "Sandbox"},
+	{"config", "user.email", "sandbox@example.com"},
+	{"add", "--all", "--force"}, // a project may have files that its own .gitignore names
+	{"commit", "--quiet", "--allow-empty", "--no-gpg-sign", "--message=Baseline of the project", "--message=" + Notice},
+}
+
+// Create commits all files of a folder to a new repository, unless the folder has one. A failure leaves nothing behind.
+func Create(ctx context.Context, runner process.Runner, folder string) error {
+	repository := filepath.Join(folder, ".git")
+	if _, err := os.Lstat(filepath.Join(repository, unfinished)); err == nil {
+		if err := os.RemoveAll(repository); err != nil {
+			return err
+		}
+	}
+	if err := os.Mkdir(repository, 0o755); errors.Is(err, fs.ErrExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	// The claim's variables arrive only once the sandbox is ready.
+	runner.Variables = func() (process.Environment, error) {
+		return process.Environment{"GIT_DIR=" + repository}, nil
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("git has not finished within %s", timeout))
+	defer cancel()
+	if err := fill(ctx, &runner, repository); err != nil {
+		return errors.Join(context.Cause(ctx), err, os.RemoveAll(repository))
+	}
+	return nil
+}
+
+func fill(ctx context.Context, runner *process.Runner, repository string) error {
+	at := func(name string) string { return filepath.Join(repository, name) }
+	// The hook reaches agents that never see the descriptions of our tools.
+	err := errors.Join(
+		os.WriteFile(at(unfinished), nil, 0o644),
+		os.Mkdir(at("hooks"), 0o755),
+		os.WriteFile(at("hooks/post-commit"), []byte("#!/bin/sh\necho '"+Notice+"'\n"), 0o755))
+	if err != nil {
+		return err
+	}
+	for _, step := range steps {
+		if err := run(ctx, runner, process.Command{Args: slices.Concat(git, step), Dir: at("..")}); err != nil {
+			return err
+		}
+	}
+	return os.Rename(at(unfinished), at(Marker))
+}
+
+func run(ctx context.Context, runner *process.Runner, command process.Command) error {
+	cmd, err := runner.Command(command)
+	if err != nil {
+		return err
+	}
+	var last []byte
+	p, err := runner.Start(process.Spec{Cmd: cmd, Output: func(_ process.Stream, data []byte) {
+		last = append(last, data...)
+		last = last[max(len(last)-maxQuote, 0):]
+	}})
+	if err != nil {
+		return err
+	}
+	if code := p.Wait(ctx).Code; code != 0 {
+		return fmt.Errorf("git has exited with %d: %s", code, last)
+	}
+	return nil
+}
