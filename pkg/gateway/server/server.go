@@ -68,8 +68,8 @@ func (o *Options) AddFlags(flags *flag.FlagSet) {
 	flags.StringVar(&o.Addr, "addr", ":8080", "address to serve clients and previews on")
 	flags.StringVar(&o.StatusAddr, "status-addr", ":8081", "address to serve /healthz, /readyz and /metrics on")
 	flags.StringVar(&o.Kubeconfig, "kubeconfig", "", "path to a kubeconfig file; by default the pod's own ServiceAccount is used")
-	flags.StringVar(&o.CertFile, "tls-cert-file", "", "TLS certificate file for serving /mcp; reloaded when it changes")
-	flags.StringVar(&o.KeyFile, "tls-key-file", "", "its key")
+	flags.StringVar(&o.CertFile, "tls-cert-file", "", "TLS certificate file for --addr; reloaded when it changes")
+	flags.StringVar(&o.KeyFile, "tls-key-file", "", "private key file for --tls-cert-file")
 	o.Wait = gateway.DefaultWait
 	flags.Var((*flagerrors.Duration)(&o.Wait), "wait", "the `duration` for which a call waits for its sandbox")
 	flags.IntVar(&o.MaxCalls, "max-calls", gateway.DefaultMaxCalls,
