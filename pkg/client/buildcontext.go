@@ -73,7 +73,7 @@ type contextPacker struct {
 	sources [][]string
 	ignored *patternmatcher.PatternMatcher
 	archive *tar.Writer
-	// hash covers names, modes and contents. Like Docker's cache, it leaves out times.
+	// hash follows docs/use/snapshots.md, "The build cache", so that all clients share their builds.
 	hash hash.Hash
 }
 
@@ -149,13 +149,15 @@ func (p contextPacker) add(name string, entry fs.DirEntry) error {
 		header.Typeflag = tar.TypeDir
 	case fs.ModeSymlink:
 		header.Typeflag = tar.TypeSymlink
+		header.Mode = 0o777 // macOS applies the umask to links, and Linux does not
 		if header.Linkname, err = os.Readlink(path); err != nil {
 			return err
 		}
 	default:
 		return nil // a socket, a pipe or a device
 	}
-	fmt.Fprintf(p.hash, "%q %c %o %d %q\n", name, header.Typeflag, header.Mode, header.Size, header.Linkname)
+	fmt.Fprintf(p.hash, "%s\x00%c\x00%o\x00%d\x00%s\x00",
+		name, header.Typeflag, header.Mode, header.Size, header.Linkname)
 	if err := p.archive.WriteHeader(header); err != nil || header.Size == 0 {
 		return err
 	}

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import hashlib
-import json
 import os
 import posixpath
 import re
@@ -18,6 +17,7 @@ from ._errors import SandboxError
 # The server's limit on the compressed archive.
 MAX_BYTES = 1 << 30
 _WILDCARDS = re.compile(r"\*\*/?|\*|\?|\[\^?(?:\\.|[^]\\])+]|\\.|.", re.DOTALL)
+_RANGES = re.compile(r"\\?(.)(?:-\\?(.))?", re.DOTALL)
 
 
 def _compile(pattern: str) -> re.Pattern[str]:
@@ -33,6 +33,20 @@ def _compile(pattern: str) -> re.Pattern[str]:
         else:
             parts.append({"*": "[^/]*", "?": "[^/]"}.get(text) or re.escape(text[-1]))
     return re.compile("".join(parts), re.DOTALL)
+
+
+def _compile_source(name: str) -> re.Pattern[str]:
+    """Translates one name in the source of a COPY. It matches itself, and what Go's path.Match does."""
+    parts = []
+    for text in _WILDCARDS.findall(name):
+        if len(text) > 1 and text.startswith("["):
+            ranges = [(low, high or low) for low, high in _RANGES.findall(text[1:-1].removeprefix("^"))]
+            # A reversed range, as in the name [user-id], is empty. The slash keeps the class valid, and is in no name.
+            members = "".join(f"{re.escape(low)}-{re.escape(high)}" for low, high in ranges if low <= high)
+            parts.append(f"[^/{members}]" if text.startswith("[^") else f"[/{members}]")
+        else:
+            parts.append({"*": ".*", "**": ".*", "?": "."}.get(text) or re.escape(text[-1]))
+    return re.compile(re.escape(name) + "|" + "".join(parts), re.DOTALL)
 
 
 def _names(path: str) -> list[str]:
@@ -65,18 +79,15 @@ def select(folder: Path, dockerfile: Path, sources: Sequence[str]) -> Iterator[s
     ignore_file = own if own.exists() else folder / ".dockerignore"
     try:
         ignored = Ignored(ignore_file.read_text("utf-8-sig") if ignore_file.exists() else "")
-        patterns = [[(name, _compile(name)) for name in _names(source)] for source in sources]
     except (re.error, UnicodeDecodeError) as error:
-        raise SandboxError(f"{ignore_file}, or a COPY, is not valid ({error}): correct it", "BadRequest") from None
+        raise SandboxError(f"{ignore_file} is not valid ({error}): correct it", "BadRequest") from None
+    patterns = [[_compile_source(name) for name in _names(source)] for source in sources]
 
     def is_needed(names: Sequence[str]) -> bool:
-        return any(
-            all(name == text or rule.fullmatch(name) for name, (text, rule) in zip(names, pattern))
-            for pattern in patterns
-        )
+        return any(all(rule.fullmatch(name) for name, rule in zip(names, pattern)) for pattern in patterns)
 
     def walk(above: list[str]) -> Iterator[str]:
-        for name in sorted(os.listdir(folder.joinpath(*above))):
+        for name in sorted(os.listdir(folder.joinpath(*above)), key=os.fsencode):
             names = [*above, name]
             path = "/".join(names)
             if not is_needed(names):
@@ -108,7 +119,7 @@ class _Reader:
 
 
 def pack(folder: Path, dockerfile: Path, sources: Sequence[str], to: IO[bytes]) -> str:
-    """Writes a compressed tar archive. It returns a hash of the names, modes and contents, but not of the times."""
+    """Writes a tar.gz archive, and returns the hash that docs/use/snapshots.md, "The build cache", defines."""
     digest = hashlib.sha256()
     with tarfile.open(fileobj=to, mode="w:gz", compresslevel=1) as archive:
         for name in select(folder, dockerfile, sources):
@@ -123,10 +134,12 @@ def pack(folder: Path, dockerfile: Path, sources: Sequence[str], to: IO[bytes]) 
                 entry.type = tarfile.DIRTYPE
             elif stat.S_ISLNK(status.st_mode):
                 entry.type = tarfile.SYMTYPE
+                entry.mode = 0o777  # macOS applies the umask to links, and Linux does not.
                 entry.linkname = os.readlink(path)
             else:
                 continue
-            digest.update(json.dumps([name, entry.type.decode(), entry.mode, entry.size, entry.linkname]).encode())
+            fields = name, entry.type.decode(), f"{entry.mode:o}", str(entry.size), entry.linkname
+            digest.update(b"".join(os.fsencode(field) + b"\0" for field in fields))
             if entry.isfile():
                 with path.open("rb") as file:
                     archive.addfile(entry, _Reader(file, digest, to))
