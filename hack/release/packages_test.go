@@ -40,10 +40,13 @@ func TestPack_Wheel_HasTheVersionTheDependenciesAndTheTypes(t *testing.T) {
 	wheel, err := zip.OpenReader(packed(t, "") + "/omnia_sandboxes-0.2.0-py3-none-any.whl")
 	require.NoError(t, err)
 	defer func() { _ = wheel.Close() }()
-	for _, name := range []string{"omnia_sandboxes/__init__.py", "omnia_sandboxes/py.typed", info + "licenses/LICENSE"} {
+	for _, name := range []string{"omnia_sandboxes/py.typed", info + "licenses/LICENSE"} {
 		_, err := fs.Stat(wheel, name)
 		assert.NoError(t, err)
 	}
+	module, err := fs.ReadFile(wheel, "omnia_sandboxes/__init__.py")
+	require.NoError(t, err)
+	assert.Contains(t, string(module), `__version__ = "0.2.0"`)
 	metadata, err := fs.ReadFile(wheel, info+"METADATA")
 	require.NoError(t, err)
 	for _, line := range []string{"\nVersion: 0.2.0\n", "\nRequires-Dist: aiohttp", "\n# omnia-sandboxes\n"} {

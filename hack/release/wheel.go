@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -41,8 +40,12 @@ func (r *release) writeWheel(ctx context.Context, readme []byte) error {
 	if err != nil {
 		return err
 	}
-	fields := fmt.Appendf(nil, "version = %q\nreadme = \"README.md\"", pythonVersion(r.version))
-	files[0].content = bytes.Replace(files[0].content, []byte(`version = "0.0.0"`), fields, 1)
+	forRelease := strings.NewReplacer(
+		`__version__ = "0.0.0"`, fmt.Sprintf("__version__ = %q", pythonVersion(r.version)),
+		"\n[project]\n", "\n[project]\nreadme = \"README.md\"\n")
+	for i, f := range files {
+		files[i].content = []byte(forRelease.Replace(string(f.content)))
+	}
 	source := filepath.Join(r.work, "python")
 	if err := os.MkdirAll(filepath.Join(source, "omnia_sandboxes"), 0o755); err != nil {
 		return err
