@@ -18,6 +18,7 @@ node_modules/.bin/tsc
 for types in *.d.ts; do
 	diff -u "$types" "build/$types" || { echo "$types is not up to date: run npm run types in clients/typescript"; exit 1; }
 done
+node --test ../test/surface.test.mjs
 
 # For a git URL, npm packs the repository's root. That package must load, and have the types and the same exports.
 consumer=$(mktemp -d)

@@ -10,7 +10,7 @@ import { Interrupted, SandboxError, ToolError } from "./errors.js";
 import { optional } from "./gateway.js";
 import { hostile, Target, wholeSeconds } from "./target.js";
 
-const block = 512;
+export const block = 512;
 const pieceBytes = 256 << 10;
 const maxHeaderBytes = 64 << 10;
 const readAt = promisify(fs.read);
@@ -18,13 +18,13 @@ const readAt = promisify(fs.read);
 /** @typedef {import("./front.js").Response} Response */
 
 /** @param {number} size */
-const padding = (size) => (block - (size % block)) % block;
+export const padding = (size) => (block - (size % block)) % block;
 
 /**
  * Puts an extended header before an entry that does not fit into a plain one.
  * @param {import("tar/header").HeaderData} fields
  */
-function encode(fields) {
+export function encode(fields) {
   const header = Buffer.alloc(block);
   const needsPax = new Header(fields).encode(header);
   return needsPax ? Buffer.concat([new Pax(fields).encode(), header]) : header;
@@ -46,7 +46,9 @@ function unlessVanished(call) {
 }
 
 /** @param {string} name @param {fs.Stats} info */
-const fieldsOf = (name, info) => ({ path: name, size: 0, mode: info.mode & 0o777, mtime: wholeSeconds(info.mtimeMs) });
+export function fieldsOf(name, info) {
+  return { path: name, size: 0, mode: info.mode & 0o777, mtime: wholeSeconds(info.mtimeMs) };
+}
 
 /** @param {string} folder @param {string[]} names @param {string} prefix @returns {AsyncGenerator<Buffer>} */
 async function* encodeFolder(folder, names, prefix) {
@@ -82,16 +84,21 @@ async function* encodeFile(file, name) {
     const size = info.size > pieceBytes ? info.size : start.length;
     yield encode({ ...fieldsOf(name, info), type: "File", size });
     yield start;
-    for (let offset = start.length; offset < size; ) {
-      const piece = Buffer.allocUnsafe(Math.min(pieceBytes, size - offset));
-      const { bytesRead } = await readAt(fd, piece, 0, piece.length, offset);
-      if (!bytesRead) throw new Error(`${file} became shorter while it was read`);
-      offset += bytesRead;
-      yield piece.subarray(0, bytesRead);
-    }
+    if (size > start.length) yield* readPieces(file, fd, size);
     yield Buffer.alloc(padding(size));
   } finally {
     fs.closeSync(fd);
+  }
+}
+
+/** Yields the first size bytes of an open file. @param {string} file @param {number} fd @param {number} size */
+export async function* readPieces(file, fd, size) {
+  for (let offset = 0; offset < size; ) {
+    const piece = Buffer.allocUnsafe(Math.min(pieceBytes, size - offset));
+    const { bytesRead } = await readAt(fd, piece, 0, piece.length, offset);
+    if (!bytesRead) throw new Error(`${file} became shorter while it was read`);
+    offset += bytesRead;
+    yield piece.subarray(0, bytesRead);
   }
 }
 

@@ -11,7 +11,7 @@ const factors = Object.fromEntries([
 
 /**
  * @typedef {{image?: string, cpu?: string, memory?: string, disk?: string, noNetwork?: true,
- *   snapshot?: string}} Choices
+ *   sharedMemory?: string, snapshot?: string}} Choices
  */
 
 /** Returns the value of a Kubernetes quantity such as "500m" or "2Gi", or NaN if it is not one. @param {unknown} text */
@@ -29,7 +29,7 @@ export function amount(text) {
  * @param {import("./index.js").Settings} options
  * @returns {Choices}
  */
-export function choicesOf({ image, cpu, memory, disk, network = true }) {
+export function choicesOf({ image, cpu, memory, disk, sharedMemory, network = true }) {
   if (image !== undefined && !(typeof image === "string" && /^\S+$/.test(image))) {
     throw wrongOption("image", image, 'a reference such as "registry.example.com/team/app:1"');
   }
@@ -39,6 +39,7 @@ export function choicesOf({ image, cpu, memory, disk, network = true }) {
     ...(cpu !== undefined && { cpu: cpuOf(cpu) }),
     ...(memory !== undefined && { memory: sizeOf("memory", memory) }),
     ...(disk !== undefined && { disk: sizeOf("disk", disk) }),
+    ...(sharedMemory !== undefined && { sharedMemory: sizeOf("sharedMemory", sharedMemory) }),
     ...(!network && { noNetwork: true }),
   };
 }
@@ -51,7 +52,7 @@ export function unconfirmed(choices, answer) {
   for (const [name, value] of Object.entries(choices)) {
     const confirmed = answer?.settings?.[name];
     // Kubernetes rewrites a quantity in its shortest form, and may round it up to a thousandth.
-    const isQuantity = ["cpu", "memory", "disk"].includes(name);
+    const isQuantity = ["cpu", "memory", "disk", "sharedMemory"].includes(name);
     const same = isQuantity ? Math.abs(amount(confirmed) - amount(value)) < 0.00099 : confirmed === value;
     if (!same) return name === "noNetwork" ? "network" : name;
   }

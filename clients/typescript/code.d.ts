@@ -4,16 +4,19 @@ export function runCode(front: any, code: string, options: CodeOptions): Promise
 export class CodeContexts {
     /** @param {any} front */
     constructor(front: any);
-    /** @param {{cwd?: string, language?: string}} [options] @returns {Promise<string>} */
+    /**
+     * Starts a context in the folder cwd, and returns its ID. The default language is python.
+     * @param {{cwd?: string, language?: string}} [options] @returns {Promise<string>}
+     */
     create(options?: {
         cwd?: string;
         language?: string;
     }): Promise<string>;
-    /** @returns {Promise<string[]>} */
+    /** Returns the IDs of all contexts. @returns {Promise<string[]>} */
     list(): Promise<string[]>;
     /** Drops a context's variables, and ends the code that runs in it. */
     restart(context?: string): Promise<void>;
-    /** @param {string} context */
+    /** Ends a context's process, and drops its variables. @param {string} context */
     remove(context: string): Promise<void>;
     #private;
 }

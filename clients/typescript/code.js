@@ -98,12 +98,15 @@ export class CodeContexts {
     this.#front = front;
   }
 
-  /** @param {{cwd?: string, language?: string}} [options] @returns {Promise<string>} */
+  /**
+   * Starts a context in the folder cwd, and returns its ID. The default language is python.
+   * @param {{cwd?: string, language?: string}} [options] @returns {Promise<string>}
+   */
   async create(options = {}) {
     return (await this.#request("POST", "/contexts", JSON.stringify(checked(options, "cwd language")))).id;
   }
 
-  /** @returns {Promise<string[]>} */
+  /** Returns the IDs of all contexts. @returns {Promise<string[]>} */
   async list() {
     return (await this.#request("GET", "/contexts")).map((/** @type {{id: string}} */ context) => context.id);
   }
@@ -113,7 +116,7 @@ export class CodeContexts {
     await this.#request("POST", `/contexts/${encodeURIComponent(context)}/restart`);
   }
 
-  /** @param {string} context */
+  /** Ends a context's process, and drops its variables. @param {string} context */
   async remove(context) {
     await this.#request("DELETE", `/contexts/${encodeURIComponent(context)}`);
   }

@@ -53,7 +53,7 @@ const bodies = () => requests.map(({ body }) => JSON.parse(body));
 test("a wrong option is named before any request", async () => {
   const wrong = {
     image: ["", "a b", 1], cpu: [0, -1, "two", "0.1m", true, NaN, Infinity], network: ["none", null],
-    memory: [0, "2GB", "512", "512m", " 1Gi", "1e999999999"], disk: ["-1Gi", 0.5, null],
+    memory: [0, "2GB", "512", "512m", " 1Gi", "1e999999999"], disk: ["-1Gi", 0.5, null], sharedMemory: ["64"],
     failOnLoss: ["yes"], onProgress: ["log"],
   };
   for (const [option, values] of Object.entries(wrong)) {

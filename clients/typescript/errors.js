@@ -29,6 +29,8 @@ export class ImageNotFound extends SandboxError {}
 export class SnapshotNotFound extends SandboxError {}
 /** The snapshot could not be taken. reason is the snapshot's own, such as "StoreFull", or "SuspensionFailed". */
 export class SnapshotFailed extends SandboxError {}
+/** A template could not be built. reason is "StepFailed" or "Invalid" if the cause is the Dockerfile or its files. */
+export class BuildFailed extends SandboxError {}
 /** The token is not valid, or does not allow this. */
 export class Forbidden extends SandboxError {}
 /** No result arrived. The call may have run in part or in full. */

@@ -11,7 +11,7 @@ const maxMessageBytes = 32 << 20;
 // The gateway gives these reasons before it has passed a request on. A new token may cure them.
 const staleToken = ["Unauthorized", "Suspended", "SandboxEnded"];
 // The routes of these actions end with the runtime.
-const runtimeActions = ["search", "snapshots", "delete-snapshot", "outcome"];
+const runtimeActions = ["search", "snapshots", "delete-snapshot", "build", "build-progress", "find-upload", "outcome"];
 // How long a call that has broken off waits to learn whether its sandbox has restarted.
 const lossCheckMs = 30_000;
 // After refusing a larger request, the gateway may reset the connection before its answer has been read.
@@ -251,6 +251,15 @@ export class Front {
       idempotent: true,
     });
     return response.json();
+  }
+
+  /**
+   * Sends the files of a build, with the token that the action find-upload has returned.
+   * @param {string} token @param {Body} body @param {number} size @param {AbortSignal} [signal]
+   */
+  async upload(token, body, size, signal) {
+    const request = { headers: { "Content-Length": String(size) }, body, signal };
+    await (await this.#send("PUT", `/api/upload?${new URLSearchParams({ token })}`, request)).json();
   }
 
   /** Returns the items of all pages of a search. @param {string} action @param {object} query */

@@ -24,6 +24,7 @@ export { CodeContexts } from "./code.js";
  * @property {number | string} [cpu] A number of cores, or a quantity such as "500m".
  * @property {number | string} [memory] A number of MiB, or a quantity such as "2Gi".
  * @property {number | string} [disk] A number of MiB, or a quantity such as "10Gi".
+ * @property {number | string} [sharedMemory] The size of /dev/shm, given like memory. It needs a class with fullRoot.
  * @property {boolean} [network] false gives up the network of the class.
  * @property {string | Snapshot} [snapshot] The sandbox starts with its files and image. A string is a name or an ID.
  */
@@ -64,6 +65,33 @@ export { CodeContexts } from "./code.js";
  * @property {number} [timeout] How many seconds to wait for the snapshot. The default is 900.
  * @property {(text: string) => unknown} [onProgress] Hears how much is stored.
  * @property {AbortSignal} [signal] Cancels the snapshot.
+ */
+/**
+ * @typedef {object} BuildOptions
+ * @property {string} [name] The template replaces the runtime's earlier snapshot of this name.
+ * @property {string} [dockerfile] Its path, relative to the folder. The default is "Dockerfile".
+ * @property {Record<string, string>} [args] The values of the Dockerfile's ARGs. They must not be secret.
+ * @property {string} [target] The stage to build. The default is the last.
+ * @property {string} [sandbox] Which of the runtime's sandboxes runs the steps. The default is its only one.
+ * @property {number | string} [cpu] As for create, for the build's sandbox. So are memory, disk and network.
+ * @property {number | string} [memory]
+ * @property {number | string} [disk]
+ * @property {boolean} [network]
+ * @property {boolean} [keep] Keeps the template until it is deleted. Otherwise it expires if it is not used.
+ * @property {boolean} [cache] false runs the steps even if an equal build has done so.
+ * @property {boolean} [start] false keeps ENTRYPOINT and CMD from running when a sandbox starts from the template.
+ * @property {number} [timeout] After how many seconds the call throws NotReady. The default is 4500.
+ * @property {(line: string) => unknown} [onLog] Gets each line of the log.
+ * @property {AbortSignal} [signal] Cancels the call, but not a build that has started.
+ * @property {import("./client.js").Client} [client]
+ * @property {string} [namespace]
+ */
+/**
+ * @typedef {object} Template The result of a build.
+ * @property {string} id The ID of its snapshot.
+ * @property {boolean} cached An equal build had already made it.
+ * @property {string[]} entrypoint The Dockerfile's ENTRYPOINT, as a program with its arguments.
+ * @property {string[]} cmd The Dockerfile's CMD, in the same form.
  */
 /**
  * @typedef {object} ForkOptions
@@ -198,6 +226,13 @@ export class Sandbox {
         client?: import("./client.js").Client;
         namespace?: string;
     }): Promise<boolean>;
+    /**
+     * Builds a template from the Dockerfile in a folder, or throws BuildFailed. Give the template's ID or name as the
+     * snapshot of create. If the call ends early, the build goes on, and an equal call joins it.
+     * @param {string} runtime @param {string} folder @param {BuildOptions} [options]
+     * @returns {Promise<Template>}
+     */
+    static build(runtime: string, folder: string, options?: BuildOptions): Promise<Template>;
     /**
      * Returns a proposal, or the one that has taken its place, once it is no longer Pending. It works after the sandbox
      * has ended, and does not keep it alive. After timeout seconds it throws NotReady.
@@ -496,6 +531,10 @@ export type Settings = {
      */
     disk?: string | number | undefined;
     /**
+     * The size of /dev/shm, given like memory. It needs a class with fullRoot.
+     */
+    sharedMemory?: string | number | undefined;
+    /**
      * false gives up the network of the class.
      */
     network?: boolean | undefined;
@@ -588,6 +627,82 @@ export type SnapshotOptions = {
      * Cancels the snapshot.
      */
     signal?: AbortSignal | undefined;
+};
+export type BuildOptions = {
+    /**
+     * The template replaces the runtime's earlier snapshot of this name.
+     */
+    name?: string | undefined;
+    /**
+     * Its path, relative to the folder. The default is "Dockerfile".
+     */
+    dockerfile?: string | undefined;
+    /**
+     * The values of the Dockerfile's ARGs. They must not be secret.
+     */
+    args?: Record<string, string> | undefined;
+    /**
+     * The stage to build. The default is the last.
+     */
+    target?: string | undefined;
+    /**
+     * Which of the runtime's sandboxes runs the steps. The default is its only one.
+     */
+    sandbox?: string | undefined;
+    /**
+     * As for create, for the build's sandbox. So are memory, disk and network.
+     */
+    cpu?: string | number | undefined;
+    memory?: string | number | undefined;
+    disk?: string | number | undefined;
+    network?: boolean | undefined;
+    /**
+     * Keeps the template until it is deleted. Otherwise it expires if it is not used.
+     */
+    keep?: boolean | undefined;
+    /**
+     * false runs the steps even if an equal build has done so.
+     */
+    cache?: boolean | undefined;
+    /**
+     * false keeps ENTRYPOINT and CMD from running when a sandbox starts from the template.
+     */
+    start?: boolean | undefined;
+    /**
+     * After how many seconds the call throws NotReady. The default is 4500.
+     */
+    timeout?: number | undefined;
+    /**
+     * Gets each line of the log.
+     */
+    onLog?: ((line: string) => unknown) | undefined;
+    /**
+     * Cancels the call, but not a build that has started.
+     */
+    signal?: AbortSignal | undefined;
+    client?: import("./client.js").Client | undefined;
+    namespace?: string | undefined;
+};
+/**
+ * The result of a build.
+ */
+export type Template = {
+    /**
+     * The ID of its snapshot.
+     */
+    id: string;
+    /**
+     * An equal build had already made it.
+     */
+    cached: boolean;
+    /**
+     * The Dockerfile's ENTRYPOINT, as a program with its arguments.
+     */
+    entrypoint: string[];
+    /**
+     * The Dockerfile's CMD, in the same form.
+     */
+    cmd: string[];
 };
 export type ForkOptions = {
     /**

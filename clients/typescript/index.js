@@ -34,7 +34,8 @@ export { CommandHandle, Pty } from "./process.js";
 const maxReadBytes = 256 << 20;
 const connectOptions = "client sandbox namespace timeout instance port path transport";
 const createOptions = "session mountRole mountId replacesSession delegation failOnLoss onProgress signal";
-const settingOptions = "envs metadata keepFor endAfter suspendAtEnd image cpu memory disk network snapshot";
+const settingOptions =
+  "envs metadata keepFor endAfter suspendAtEnd image cpu memory disk sharedMemory network snapshot";
 const snapshotOptions = "keep timeout onProgress signal";
 const forkOptions = "timeout keepFor endAfter failOnLoss onProgress signal";
 const runOptions = "cwd envs stdin timeout onStdout onStderr signal background user maxOutputBytes";
@@ -64,6 +65,7 @@ const snapshotSeconds = 900;
  * @property {number | string} [cpu] A number of cores, or a quantity such as "500m".
  * @property {number | string} [memory] A number of MiB, or a quantity such as "2Gi".
  * @property {number | string} [disk] A number of MiB, or a quantity such as "10Gi".
+ * @property {number | string} [sharedMemory] The size of /dev/shm, given like memory. It needs a class with fullRoot.
  * @property {boolean} [network] false gives up the network of the class.
  * @property {string | Snapshot} [snapshot] The sandbox starts with its files and image. A string is a name or an ID.
  */
@@ -108,6 +110,35 @@ const snapshotSeconds = 900;
  * @property {number} [timeout] How many seconds to wait for the snapshot. The default is 900.
  * @property {(text: string) => unknown} [onProgress] Hears how much is stored.
  * @property {AbortSignal} [signal] Cancels the snapshot.
+ */
+
+/**
+ * @typedef {object} BuildOptions
+ * @property {string} [name] The template replaces the runtime's earlier snapshot of this name.
+ * @property {string} [dockerfile] Its path, relative to the folder. The default is "Dockerfile".
+ * @property {Record<string, string>} [args] The values of the Dockerfile's ARGs. They must not be secret.
+ * @property {string} [target] The stage to build. The default is the last.
+ * @property {string} [sandbox] Which of the runtime's sandboxes runs the steps. The default is its only one.
+ * @property {number | string} [cpu] As for create, for the build's sandbox. So are memory, disk and network.
+ * @property {number | string} [memory]
+ * @property {number | string} [disk]
+ * @property {boolean} [network]
+ * @property {boolean} [keep] Keeps the template until it is deleted. Otherwise it expires if it is not used.
+ * @property {boolean} [cache] false runs the steps even if an equal build has done so.
+ * @property {boolean} [start] false keeps ENTRYPOINT and CMD from running when a sandbox starts from the template.
+ * @property {number} [timeout] After how many seconds the call throws NotReady. The default is 4500.
+ * @property {(line: string) => unknown} [onLog] Gets each line of the log.
+ * @property {AbortSignal} [signal] Cancels the call, but not a build that has started.
+ * @property {import("./client.js").Client} [client]
+ * @property {string} [namespace]
+ */
+
+/**
+ * @typedef {object} Template The result of a build.
+ * @property {string} id The ID of its snapshot.
+ * @property {boolean} cached An equal build had already made it.
+ * @property {string[]} entrypoint The Dockerfile's ENTRYPOINT, as a program with its arguments.
+ * @property {string[]} cmd The Dockerfile's CMD, in the same form.
  */
 
 /**
@@ -320,6 +351,17 @@ export class Sandbox {
   static async deleteSnapshot(runtime, snapshot, options = {}) {
     const front = frontOf(runtime, "any", checked(options, "client namespace"));
     return snapshots.remove(front, snapshots.reference(snapshot));
+  }
+
+  /**
+   * Builds a template from the Dockerfile in a folder, or throws BuildFailed. Give the template's ID or name as the
+   * snapshot of create. If the call ends early, the build goes on, and an equal call joins it.
+   * @param {string} runtime @param {string} folder @param {BuildOptions} [options]
+   * @returns {Promise<Template>}
+   */
+  static async build(runtime, folder, options = {}) {
+    const { build } = await import("./build.js"); // It loads the package tar, which most programs do not need.
+    return build(frontOf(runtime, "any", { client: options.client, namespace: options.namespace }), folder, options);
   }
 
   /**

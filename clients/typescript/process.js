@@ -104,7 +104,7 @@ export class CommandHandle {
   /**
    * Sends a signal, and returns false if the process and its descendants have ended. SIGKILL reaches all its
    * descendants, and the call returns when they have ended. Any other signal reaches its process group, or after its
-   * end all that it has left running.
+   * end all that it has left running. The default is SIGKILL.
    */
   async kill(signal = "SIGKILL") {
     try {

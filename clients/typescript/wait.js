@@ -13,7 +13,13 @@ export const inFlightSeconds = 0.5;
 
 /** @typedef {{timeout?: number, onProgress?: (text: string) => unknown, signal?: AbortSignal}} Options */
 
-const now = () => performance.now() / 1000;
+export const now = () => performance.now() / 1000;
+
+/** Waits, and throws the signal's own reason if it aborts. @param {number} seconds @param {AbortSignal} [signal] */
+export async function pause(seconds, signal) {
+  await sleep(seconds * 1000, undefined, { signal }).catch(() => {});
+  signal?.throwIfAborted();
+}
 
 /** @param {unknown} onProgress */
 export function checkProgress(onProgress) {
@@ -64,8 +70,7 @@ export class Wait {
         resumeAt = Math.min(began + (error.retryAfter ?? delay), this.#deadline);
         await this.report(error.message);
       }
-      await sleep(Math.max(resumeAt - now(), 0) * 1000, undefined, { signal: this.#signal }).catch(() => {});
-      this.#signal?.throwIfAborted();
+      await pause(Math.max(resumeAt - now(), 0), this.#signal);
     }
     const message = `the ${this.#subject} is not ready after ${this.#timeout} seconds: ${this.#status}`;
     throw limit ? new Limit(message, limit) : new NotReady(message, "NotReady");

@@ -14,7 +14,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/test/clients/harness"
 )
 
-func TestDockerignore_PythonAgreesWithDockersLibrary(t *testing.T) {
+func TestDockerignore_PackagesAgreeWithDockersLibrary(t *testing.T) {
 	t.Parallel()
 	ns := harness.NewNamespace(t)
 	random := rand.New(rand.NewPCG(1, 2))
@@ -37,16 +37,21 @@ func TestDockerignore_PythonAgreesWithDockersLibrary(t *testing.T) {
 	encoded, err := json.Marshal(cases)
 	require.NoError(t, err)
 
-	answers := strings.Fields(ns.Run(`python3 -c 'import json, sys
+	python := strings.Fields(ns.Run(`python3 -c 'import json, sys
 from omnia_sandboxes._build_context import Ignored
 print(*(path in Ignored(text) for text, path in json.loads(sys.argv[1])))' "$1"`, string(encoded)))
+	typeScript := strings.Fields(ns.Run(`node --input-type=module --eval '
+import { Ignored } from "./clients/typescript/patterns.js";
+console.log(...JSON.parse(process.argv[1]).map(([text, path]) => new Ignored(text).has(path)))' "$1"`, string(encoded)))
 
-	require.Len(t, answers, len(cases))
+	require.Len(t, python, len(cases))
+	require.Len(t, typeScript, len(cases))
 	for i, tc := range cases {
 		patterns, err := ignorefile.ReadAll(strings.NewReader(tc[0]))
 		require.NoError(t, err)
 		want, err := patternmatcher.MatchesOrParentMatches(tc[1], patterns)
 		require.NoError(t, err)
-		assert.Equal(t, want, answers[i] == "True", "%q", tc)
+		assert.Equal(t, want, python[i] == "True", "Python: %q", tc)
+		assert.Equal(t, want, typeScript[i] == "true", "TypeScript: %q", tc)
 	}
 }

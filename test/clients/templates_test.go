@@ -21,6 +21,13 @@ cd test/clients/testdata; IMAGE=$1 python3 -m unittest -v templates`
 	assert.Regexp(t, `Ran [1-9]\d* test`, output)
 }
 
+func TestTemplates_TypeScript(t *testing.T) {
+	t.Parallel()
+	ns := harness.NewNamespace(t, "--snapshots", "--full-root", "--max-memory=2Gi")
+	const script = "IMAGE=$1 node --test --test-reporter=spec test/clients/testdata/templates.test.mjs"
+	runNodeTests(t, ns, script, harness.Image)
+}
+
 func TestTemplates_E2B(t *testing.T) {
 	t.Parallel()
 	harness.RequireConda(t)

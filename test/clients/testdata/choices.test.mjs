@@ -1,5 +1,6 @@
 // What evaluation harnesses need. choices.py also has the cases that are the gateway's or the tool server's alone.
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { createHash, randomBytes } from "node:crypto";
 import fs from "node:fs";
 import { tmpdir } from "node:os";
@@ -28,6 +29,12 @@ test("a sandbox has its settings until killAll ends it", async (t) => {
   await assert.rejects(sandbox.call("list_files"), Ended);
   await assert.rejects(create(t, { cpu: 5 }), { name: "Forbidden", reason: "SettingNotPermitted" });
   await assert.rejects(create(t, { image: "sandbox.omnia/missing:dev" }), { name: "ImageNotFound" });
+});
+
+test("sharedMemory reaches the claim", async (t) => {
+  const { claim } = await (await create(t, { sharedMemory: "0.125Gi" })).getInfo();
+  const stored = execFileSync("kubectl", ["get", "-n", process.env.NS, "sandboxclaim", claim, "-o", "yaml"]);
+  assert.match(String(stored), /sharedMemory: 128Mi/);
 });
 
 test("commands, terminals and files have a user", async (t) => {
