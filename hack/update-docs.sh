@@ -19,6 +19,11 @@ for group in sandbox omnia; do
         --config=hack/reference/config.yaml --templates-dir=hack/reference/templates \
         --source-path="apis/$group/v1alpha1" --output-path="$work/$group.md"
 done
+
+hack/verify-scripts.sh --install-only
+bin/python-tools/bin/python hack/reference/python.py >"$work/python.md"
+node hack/reference/typescript.mjs >"$work/typescript.md"
+
 go run ./hack/reference -inputs="$work" -out="$work/pages"
 
 # Remove the old pages, since a kind may be gone. Hand-written pages do not have this header.

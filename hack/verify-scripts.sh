@@ -1,21 +1,22 @@
 #!/usr/bin/env bash
 # Lints Python with ruff and JavaScript with oxlint, and checks the types of all but tests with mypy and tsc.
 # It leaves out the files in hack/tools/scripts/unchecked.list, which are older than these checks.
-# With --install-only it only installs these tools.
+# With --install-only it only installs these tools, and those with which hack/update-docs.sh reads the packages.
 # The evaluation harnesses take too long to install, so their types count as Any. With --provider HARNESS it only checks
 # that harness's provider, against the real types in the environment that test/evaluations/install.sh has made.
 set -o errexit -o nounset -o pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 config=hack/tools/scripts
-python_tools=(ruff==0.16.9 mypy==2.3.0)
-python_env=bin/python-tools-$(cksum <<<"${python_tools[*]}" | cut -d' ' -f1)
+python_tools=(ruff==0.16.9 mypy==2.3.0 griffelib==2.5.0)
+python_env=bin/python-tools
 
 install_python_tools() {
-	[[ -x $python_env/bin/ruff && -x $python_env/bin/mypy ]] && return
+	[[ -x $python_env/bin/python && $(cat "$python_env/installed" 2>/dev/null) == "${python_tools[*]}" ]] && return
 	rm -rf "$python_env"
 	python3 -m venv "$python_env"
 	"$python_env/bin/pip" install --quiet "${python_tools[@]}"
+	echo "${python_tools[*]}" >"$python_env/installed"
 }
 
 # checked prints the files with these patterns that exist and are checked. sources leaves out the tests among them.
@@ -34,7 +35,15 @@ provider() { checked "clients/python/omnia_sandboxes/"{"$1*.py","_$1_*.py","_har
 providers() { { provider inspect && provider harbor; } | sort -u; }
 mypy=("$python_env/bin/mypy" --strict --follow-imports=silent)
 
-install_python_tools
+hack/install-packages.sh
+{
+	flock 9 # Several checks may start at once.
+	install_python_tools
+	[[ $config/node_modules/.package-lock.json -nt $config/package-lock.json ]] ||
+		npm --prefix "$config" ci --engine-strict --ignore-scripts --prefer-offline
+} 9>bin/script-tools.lock
+[[ ${1:-} != --install-only ]] || exit 0
+
 if [[ ${1:-} == --provider ]]; then
 	python=bin/python-${2:?name the harness: inspect or harbor}/bin/python
 	version=$("$python" -c 'import sysconfig; print(sysconfig.get_python_version())')
@@ -44,10 +53,6 @@ if [[ ${1:-} == --provider ]]; then
 		--untyped-calls-exclude docker
 	exit
 fi
-hack/install-packages.sh
-[[ $config/node_modules/.package-lock.json -nt $config/package-lock.json ]] ||
-	npm --prefix "$config" ci --engine-strict --ignore-scripts --prefer-offline
-[[ ${1:-} != --install-only ]] || exit 0
 
 checked '*.py' | on_input "$python_env/bin/ruff" check --config "$config/ruff.toml"
 sources '*.py' | grep -vxF "$(providers)" | PYTHONPATH=bin/python on_input "${mypy[@]}"

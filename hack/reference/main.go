@@ -1,5 +1,5 @@
-// Command reference writes the generated pages of docs/reference: the API, the MCP tools, the plugin, the chart and the
-// servers' flags.
+// Command reference writes the generated pages of docs/reference: the API, the MCP tools, the plugin, the chart, the
+// servers' flags and the client packages.
 //
 // Run it through hack/update-docs.sh, which builds its inputs.
 package main
@@ -45,6 +45,13 @@ func run(inputs, out string) error {
 	pages["flags.md"], err = flagsPage(helpOf(input("sandbox-apiserver")), helpOf(input("sandbox-gateway")))
 	if err != nil {
 		return err
+	}
+	for _, language := range []string{"python", "typescript"} {
+		body, err := os.ReadFile(input(language + ".md"))
+		if err != nil {
+			return err
+		}
+		pages[language+".md"] = header("clients/"+language) + string(body)
 	}
 	if err := os.MkdirAll(filepath.Join(out, "api"), 0o755); err != nil {
 		return err

@@ -48,8 +48,13 @@ class _Acquired:
 class AsyncSandbox:
     """Sandbox for asyncio, with the same methods. Callbacks run in the event loop, and may be coroutine functions.
 
+    Await every method but mcp_headers, including those of commands, files, pty and code_contexts. files.read has no
+    format "stream". Iterate over the result of files.watch_dir with async for.
+
+    ```python
     async with await AsyncSandbox.create("my-agent") as sandbox:
         print((await sandbox.commands.run("uname -s")).stdout)
+    ```
     """
 
     def __init__(self, sandbox: Sandbox | _Acquired) -> None:

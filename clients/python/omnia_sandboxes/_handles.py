@@ -106,6 +106,7 @@ class Watch:
             raise StopIteration from None
 
     def close(self) -> None:
+        """Stops watching, which ends the iteration."""
         wait(self._async.close())
 
     def __enter__(self) -> Watch:
@@ -128,9 +129,11 @@ class CodeContexts:
         self._async = AsyncCodeContexts(front)
 
     def create(self, cwd: str | None = None, *, language: str | None = None) -> str:
+        """Starts a context in the folder cwd, and returns its ID. The default language is python."""
         return wait(self._async.create(cwd, language=language))
 
     def list(self) -> builtins.list[str]:
+        """Returns the IDs of all contexts."""
         return wait(self._async.list())
 
     def restart(self, context: str = "default") -> None:
@@ -138,4 +141,5 @@ class CodeContexts:
         wait(self._async.restart(context))
 
     def remove(self, context: str) -> None:
+        """Ends a context's process, and drops its variables."""
         wait(self._async.remove(context))

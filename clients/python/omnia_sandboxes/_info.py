@@ -17,7 +17,8 @@ class SandboxInfo:
     """session, sandbox and instance are what Sandbox.connect takes. state is "starting", "running" or "suspended".
 
     cpu is in cores, and memory and disk are in MiB. They are None without a limit, as image is with an older server.
-    network is False if the sandbox was created with network=False.
+    network is False if the sandbox was created with network=False. claim is the name of its SandboxClaim.
+    keep_until and end_at are the times that keep_for and end_after have set.
     """
 
     session: str

@@ -102,7 +102,7 @@ class Follower:
 
 
 class AsyncCommandHandle:
-    """CommandHandle for asyncio. Cancelling wait leaves the process running."""
+    """CommandHandle for asyncio, with all its methods but output. Cancelling wait leaves the process running."""
 
     def __init__(self, handle: Process | CommandHandle) -> None:
         self._process: Process = handle if isinstance(handle, Process) else handle._process

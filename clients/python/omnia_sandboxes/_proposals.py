@@ -25,7 +25,7 @@ class Proposal:
 
     id stays the same when a later proposal of the sandbox takes this one's place. name is what a reviewer sees.
     The state Superseded means that the sandbox has taken its changes back, or that the project no longer requires
-    approval.
+    approval. left_out has the paths that a partial approval has declined.
     """
 
     id: str

@@ -13,6 +13,7 @@ EntryType = Literal["file", "directory", "symlink", "other"]
 class CommandResult:
     """stdout and stderr hold at most the last max_output_bytes each. truncated says that a beginning is missing.
 
+    out_of_memory says that a process was killed at the sandbox's memory limit while the command ran.
     notice says which files or processes the sandbox has lost since the last call, and why.
     """
 
