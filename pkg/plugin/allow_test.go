@@ -164,7 +164,7 @@ func TestShell_InAPodThatOffersIt_HasTheEnvironmentOfAnAgent(t *testing.T) {
 }
 
 func TestShellAndCp_WaitUntilTheToolServerIsReady(t *testing.T) {
-	for _, line := range []string{"shell a -- true", "cp cp.go a:file"} {
+	for _, line := range []string{"shell a -- true", "cp plugin.go a:file"} {
 		for phase, runs := range map[v1alpha1.SandboxPhase]bool{v1alpha1.SandboxReady: true, v1alpha1.SandboxPending: false} {
 			w, ended := newWorld(t), make(chan string, 1)
 			s := w.others[0].(*v1alpha1.Sandbox)

@@ -39,7 +39,7 @@ func TestCp_RunsTarInThePod(t *testing.T) {
 }
 
 func TestCpAndShell_WithFullRoot_RunAsTheClasssUser(t *testing.T) {
-	for _, line := range []string{"cp cp.go a:file", "cp a:file " + t.TempDir(), "shell a -- true"} {
+	for _, line := range []string{"cp plugin.go a:file", "cp a:file " + t.TempDir(), "shell a -- true"} {
 		w := newWorld(t)
 		s := w.others[0].(*v1alpha1.Sandbox)
 		s.Spec.Class = printedClass(t, "--full-root --e2b").Spec

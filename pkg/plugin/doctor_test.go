@@ -7,10 +7,12 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/doctor"
+	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cmd/diagnose"
 )
 
 func TestPrintCheck_AQuotedMessage_CannotForgeALine(t *testing.T) {
 	var out strings.Builder
-	printCheck(&out, doctor.Check{Name: "Admission", Result: doctor.Failed, Message: "no\npassed\x1b[2J", Remedy: "Ask."})
+	check := doctor.Check{Name: "Admission", Result: doctor.Failed, Message: "no\npassed\x1b[2J", Remedy: "Ask."}
+	diagnose.PrintCheck(&out, check)
 	assert.Equal(t, "FAILED   Admission        no passed^[[2J\n           Remedy:        Ask.\n", out.String())
 }

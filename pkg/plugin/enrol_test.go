@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -18,8 +18,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"k8s.io/client-go/rest"
+	clocktesting "k8s.io/utils/clock/testing"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cli"
+	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
+	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/poll"
 	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
@@ -30,9 +34,10 @@ func (w *world) Enrol(_ context.Context, name string, body *v1alpha1.SandboxEnro
 	}
 	next := w.enrolments[0]
 	w.enrolments = w.enrolments[1:]
-	w.clock.Step(progressInterval)
+	w.clock.Step(poll.Interval)
 	body.Status = v1alpha1.SandboxEnrolStatus{
 		ClaimName: "enrol-a", Phase: v1alpha1.Phase(next), Reason: "Reason", Message: "message", ExpiresAt: &metav1.MicroTime{Time: w.clock.Now()},
+		ViewPath: "/proxy/view/",
 	}
 	switch next {
 	case "away":
@@ -67,23 +72,31 @@ func TestEnrol_ThePageReachesOnlyItsView(t *testing.T) {
 	}))
 	defer api.Close()
 	var out strings.Builder
-	s := &signIn{plugin: &plugin{IOStreams: genericiooptions.IOStreams{Out: &out}, config: &rest.Config{Host: api.URL + "/cluster", BearerToken: "own"}}}
 	opened := make(chan string, 1)
-	s.open, s.execute = true, func(cmd *exec.Cmd) error { opened <- cmd.Args[len(cmd.Args)-1]; return nil }
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	stop, err := s.showView(v1alpha1.SandboxEnrolStatus{ViewPath: "/proxy/view/", ExpiresAt: &metav1.MicroTime{}}, listener)
-	require.NoError(t, err)
-	defer stop()
-	page := regexp.MustCompile(`http://\S+`).FindString(out.String())
+	f := &cli.Factory{
+		Streams: genericiooptions.IOStreams{Out: &out, ErrOut: &out},
+		Execute: func(cmd *exec.Cmd) error { opened <- cmd.Args[len(cmd.Args)-1]; return nil },
+	}
+	w := newWorld(t)
+	w.enrolments = []string{"Bound", "Bound"}
+	c := &cluster.Client{
+		Config:  &rest.Config{Host: api.URL + "/cluster", BearerToken: "own"},
+		Actions: w,
+		Clock:   clocktesting.NewFakeClock(time.Now()), // never advances, so the page is served until the test ends
+	}
+	exited := make(chan int, 1)
+	go func() { exited <- runLine(t.Context(), f, c, "enrol forum") }()
+	t.Cleanup(func() { waittest.Receive(t, exited) })
 	link := waittest.Receive(t, opened)
+	page := regexp.MustCompile(`http://\S+`).FindString(out.String())
+	origin := regexp.MustCompile(`http://[^/]+`).FindString(page)
 	assert.NotContains(t, link, page, "other users can read a command's arguments")
 	assert.Equal(t, "/cluster/proxy/view/ Bearer own", getAsAdmin(t, link))
 	assert.Contains(t, getAsAdmin(t, link), "this link was already opened")
 	const refused = "open the address that kubectl sandbox enrol has printed\n"
 	for url, want := range map[string]string{
 		page: "/cluster/proxy/view/ Bearer own", page + "input?a=b": "/cluster/proxy/view/input Bearer own",
-		page + "../../api": refused, page + "%2e%2e/api": refused, page + "..%2fapi": refused, "http://" + listener.Addr().String() + "/api": refused,
+		page + "../../api": refused, page + "%2e%2e/api": refused, page + "..%2fapi": refused, origin + "/api": refused,
 	} {
 		assert.Equal(t, want, getAsAdmin(t, url), url)
 	}

@@ -148,7 +148,7 @@ func TestInit_FullRoot_BadFlags_CreateNothing(t *testing.T) {
 	}
 }
 
-func tooManyPatterns() string { return strings.Repeat("example.com,", maxPatterns) + "example.org" }
+func tooManyPatterns() string { return strings.Repeat("example.com,", 64) + "example.org" }
 
 func TestInit_FullRoot_SeesToTheNamespace(t *testing.T) {
 	const command = "kubectl label --overwrite namespace agents sandbox.omnia/full-root=allowed"

@@ -12,9 +12,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"k8s.io/client-go/rest"
-	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cli"
+	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
 	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
@@ -23,13 +24,11 @@ func TestMCP_Attached_PrintsOneLine_AndServesUntilItsInputCloses(t *testing.T) {
 	stdin, program := io.Pipe()
 	output, stdout := io.Pipe()
 	var stderr strings.Builder
-	p := &plugin{
-		IOStreams: genericiooptions.IOStreams{In: stdin, Out: stdout, ErrOut: &stderr},
-		namespace: "agents", config: &rest.Config{}, objects: fake.NewClientBuilder().Build(), actions: w,
-	}
+	f := &cli.Factory{Streams: genericiooptions.IOStreams{In: stdin, Out: stdout, ErrOut: &stderr}}
+	c := &cluster.Client{Namespace: "agents", Config: &rest.Config{}, Actions: w}
 	exited := make(chan int, 1)
 	go func() {
-		exited <- p.main(t.Context(), strings.Fields("mcp --listen 127.0.0.1:0 --attached"))
+		exited <- runLine(t.Context(), f, c, "mcp --listen 127.0.0.1:0 --attached")
 		_ = stdout.Close()
 	}()
 	lines := bufio.NewScanner(output)

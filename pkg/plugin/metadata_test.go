@@ -38,7 +38,7 @@ func TestLs_ByMetadata_HasKubectlPrintTheMatches(t *testing.T) {
 		"--metadata run=1 -A -o wide":            {"bce", "--all-namespaces=true --output=wide " + fromInput},
 		"--metadata run=1 --metadata task=x,y=z": {"b", fromInput},
 		"--metadata task=":                       {"c", fromInput},
-		"--metadata run=3":                       {"", "--field-selector=metadata.name= " + claimsResource},
+		"--metadata run=3":                       {"", "--field-selector=metadata.name= sandboxclaims.sandbox.omnia"},
 	} {
 		w := withRuns(t)
 		code, said := w.run("ls " + flags)

@@ -33,6 +33,7 @@ func TestCommands(t *testing.T) {
 	const (
 		acquire, release = "acquire my-agent shell/default; ", "release my-agent-"
 		execute          = "touch a; kubectl exec --container=sandbox --stdin box-0 -- "
+		anyShell         = "/bin/sh -c command -v bash >/dev/null && exec bash || exec /bin/sh"
 		apply            = "kubectl apply --server-side --field-manager=kubectl-sandbox --filename=-"
 	)
 	no := apierrors.NewBadRequest("no")
@@ -48,7 +49,7 @@ func TestCommands(t *testing.T) {
 		"run -- refused":            {fails("acquire", no), 1, acquire + release, "^error: no\n$"},
 		"run -- unreleased":         {fails("release", no), 0, acquire + execute + "unreleased; " + release, "claim a stays until it is idle"},
 		"run -- interrupted":        {func(w *world) { w.answers["acquire"] = func() error { w.interrupt(); return no } }, 130, acquire + release, "^$"},
-		"shell a":                   {fails("touch", no), 0, execute + strings.Join(anyShell, " "), "may end while you use it"},
+		"shell a":                   {fails("touch", no), 0, execute + anyShell, "may end while you use it"},
 		"logs -f a --tail 5":        {asIs, 0, "kubectl logs --container=sandbox box-0 --follow=true --tail=5", "^$"},
 		"port-forward a 1:mcp 2":    {asIs, 0, "touch a; kubectl port-forward box-0 1:mcp 2", "^$"},
 		"ls":                        {fails("kubectl", exec.ErrNotFound), 1, "kubectl get sandboxclaims.sandbox.omnia", "put it on the PATH"},
@@ -164,17 +165,6 @@ func TestInit_WithoutAServer_GivesUp(t *testing.T) {
 		w.timePassesUntil(func() bool { return len(ended) > 0 })
 		assert.Contains(t, <-ended, says)
 		assert.Empty(t, w.calls())
-	}
-}
-
-func TestProgress(t *testing.T) {
-	for width, want := range map[int]string{-1: "one\ntwo lines\n", 6: "\rone  \r\rtwo l\r\r     \r"} {
-		var out strings.Builder
-		p := progress{out: &out, width: width}
-		for _, text := range []string{"one", "one", "two\nlines", ""} {
-			p.show(text)
-		}
-		assert.Equal(t, want, out.String())
 	}
 }
 

@@ -1,15 +1,11 @@
 package plugin
 
 import (
-	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
@@ -51,34 +47,4 @@ func TestPortForward_WithARuntimeClass_WhatTheTunnelCannotServe(t *testing.T) {
 		assert.Equal(t, tt.calls, w.calls(), line)
 		assert.Contains(t, printed, tt.says, line)
 	}
-}
-
-func TestJoin_TheClientStopsSending_ItGetsItsAnswer_AndSilenceEndsTheTunnel(t *testing.T) {
-	w := newWorld(t)
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	defer func() { _ = listener.Close() }()
-	client, err := net.Dial("tcp", listener.Addr().String())
-	require.NoError(t, err)
-	defer func() { _ = client.Close() }()
-	local, err := listener.Accept()
-	require.NoError(t, err)
-	remote, sandbox := net.Pipe()
-	go (&plugin{clock: w.clock}).join(t.Context(), local, remote)
-
-	require.NoError(t, client.(*net.TCPConn).CloseWrite())
-	require.Eventually(t, w.clock.HasWaiters, waittest.Patience, time.Millisecond)
-	_, err = io.WriteString(sandbox, "answer")
-	require.NoError(t, err)
-	answer := make([]byte, len("answer"))
-	waittest.Call(t, func() { _, _ = io.ReadFull(client, answer) })
-	assert.Equal(t, "answer", string(answer))
-
-	closed := make(chan error, 1)
-	go func() {
-		_, err := sandbox.Read(answer)
-		closed <- err
-	}()
-	w.timePassesUntil(func() bool { return len(closed) > 0 })
-	assert.ErrorIs(t, <-closed, io.EOF)
 }

@@ -143,20 +143,6 @@ func TestSnapshotCommands(t *testing.T) {
 	}
 }
 
-func TestForkProgress_FollowsOneWaitingForkAtATime(t *testing.T) {
-	var out strings.Builder
-	shown := &forkProgress{line: &progress{out: &out}, count: 2}
-	waits := func(claim string) v1alpha1.SandboxAcquireStatus {
-		return v1alpha1.SandboxAcquireStatus{ClaimName: claim, Phase: "Pending", Reason: "Restoring", Message: claim}
-	}
-	shown.update(waits("a"))
-	shown.update(waits("b"))
-	shown.update(v1alpha1.SandboxAcquireStatus{ClaimName: "a", Phase: v1alpha1.PhaseBound})
-	shown.update(waits("b"))
-	assert.Equal(t, "Forks ready: 0 of 2. Pending (Restoring): a\nForks ready: 1 of 2\n"+
-		"Forks ready: 1 of 2. Pending (Restoring): b\n", out.String())
-}
-
 func TestInit_Snapshots_CombinesWithOtherFlags_AndWritesNoWorkspace(t *testing.T) {
 	for _, flags := range []string{"", "--root", "--e2b", "--full-root", "--full-root --e2b --pool 2 --images example.com/*"} {
 		class := printedClass(t, "--snapshots "+flags)

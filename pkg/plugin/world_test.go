@@ -15,6 +15,7 @@ import (
 	authorizationv1 "k8s.io/api/authorization/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/cli-runtime/pkg/genericclioptions"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	fakediscovery "k8s.io/client-go/discovery/fake"
 	"k8s.io/client-go/rest"
@@ -28,6 +29,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/doctor/doctortest"
+	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cli"
+	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
 )
 
 // world is the plugin in a namespace with the runtime my-agent, its sandbox shell, and the Bound claim a, whose pod is box-0. A test changes it before
@@ -84,7 +87,8 @@ func newWorld(t *testing.T) *world {
 
 // run runs a command line, and gives its exit code and all that it printed.
 func (w *world) run(line string) (int, string) {
-	objects := fake.NewClientBuilder().WithScheme(kinds()).WithObjects(append(w.others, w.claim, w.runtime, w.registry)...).
+	objects := fake.NewClientBuilder().WithScheme(cluster.Scheme()).
+		WithObjects(append(w.others, w.claim, w.runtime, w.registry)...).
 		WithIndex(&corev1.Event{}, "involvedObject.name", func(client.Object) []string { return []string{"box-0"} }).
 		WithIndex(&v1alpha1.SandboxClaim{}, "spec.sessionID", func(claim client.Object) []string {
 			return []string{claim.(*v1alpha1.SandboxClaim).Spec.SessionID}
@@ -121,13 +125,16 @@ func (w *world) run(line string) (int, string) {
 		}).Build()
 	w.objects = objects
 	var out strings.Builder
-	p := &plugin{IOStreams: genericiooptions.IOStreams{Out: &out, ErrOut: &out}, clock: w.clock, namespace: "agents", objects: objects, actions: w, discovery: w.served}
-	p.config = &rest.Config{Host: w.host}
+	c := &cluster.Client{
+		Namespace: "agents", Config: &rest.Config{Host: w.host}, Clock: w.clock,
+		Objects: objects, Actions: w, Discovery: w.served,
+	}
+	f := &cli.Factory{Streams: genericiooptions.IOStreams{Out: &out, ErrOut: &out}}
 	if strings.HasPrefix(line, "mcp") {
-		p.In = strings.NewReader("")
+		f.Streams.In = strings.NewReader("")
 	}
 
-	p.execute = func(cmd *exec.Cmd) error {
+	f.Execute = func(cmd *exec.Cmd) error {
 		if cmd.Stdin != nil {
 			_, _ = io.Copy(&out, cmd.Stdin)
 		}
@@ -136,8 +143,14 @@ func (w *world) run(line string) (int, string) {
 	ctx, cancel := context.WithCancel(w.t.Context())
 	defer cancel()
 	w.interrupt = cancel
-	code := p.main(ctx, strings.Fields(line))
+	code := runLine(ctx, f, c, line)
 	return code, out.String()
+}
+
+// runLine runs a command line against c instead of a kubeconfig's cluster, and returns its exit code.
+func runLine(ctx context.Context, f *cli.Factory, c *cluster.Client, line string) int {
+	f.Connect = func() (*cluster.Client, error) { return c, nil }
+	return execute(ctx, newRootCommand(f, genericclioptions.NewConfigFlags(true)), strings.Fields(line))
 }
 
 func (w *world) call(what string, args ...string) error {

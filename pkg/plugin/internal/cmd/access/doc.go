@@ -1,0 +1,2 @@
+// Package access implements the commands that give other programs access to sandboxes: key and mcp.
+package access

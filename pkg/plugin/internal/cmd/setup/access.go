@@ -1,0 +1,154 @@
+package setup
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+)
+
+// access is what allow and init are told about hosts outside the cluster.
+type access struct {
+	hosts                    []string
+	internet                 bool
+	secret, username, header string
+	port                     int32
+	caFile                   string
+}
+
+func (a *access) addFlags(flags *pflag.FlagSet) {
+	flags.BoolVar(&a.internet, "internet", false, "Allow all public hosts, without any credential")
+	flags.StringVar(&a.secret, "secret", "",
+		"Send the credential in the Secret `NAME[:KEY]` to the hosts as a bearer token. The default key is token")
+	flags.StringVar(&a.username, "username", "",
+		"Send the credential as this user's password instead, as git and package indexes expect")
+	flags.StringVar(&a.header, "header", "",
+		"Send the credential as the value of this header instead, such as X-Api-Key")
+	flags.Int32Var(&a.port, "port", 0, "The TLS port of the hosts, if it is not 443")
+	flags.StringVar(&a.caFile, "ca-file", "",
+		"A PEM file with the hosts' certificate authority, if they use a private one")
+}
+
+// check refuses flags that do not go together, and puts the hosts into their usual form.
+func (a *access) check() error {
+	switch {
+	case a.secret == "" && a.username+a.header != "":
+		return errors.New("--username and --header say how a credential is sent: name its Secret with --secret")
+	case a.username != "" && a.header != "":
+		return errors.New("give either --username or --header")
+	case len(a.hosts) == 0 && a.hasSettings():
+		return errors.New("--secret, --port and --ca-file apply to named hosts: name at least one")
+	case a.port < 0 || a.port > 65535:
+		return fmt.Errorf("--port is %d: give one from 1 to 65535", a.port)
+	}
+	var hosts []string
+	for _, host := range a.hosts {
+		if host = strings.ToLower(strings.TrimSpace(host)); !slices.Contains(hosts, host) {
+			hosts = append(hosts, host)
+		}
+	}
+	a.hosts = hosts
+	return nil
+}
+
+func (a *access) hasSettings() bool { return a.secret != "" || a.port != 0 || a.caFile != "" }
+
+// connections returns one Connection for the hosts and one for all public hosts, as far as they were asked for. Their
+// names begin with the runtime's, so that no other runtime gets a credential by accident. name, unless it is empty, is
+// that of the first.
+func (a *access) connections(runtime, name string) ([]*v1alpha1.Connection, error) {
+	var out []*v1alpha1.Connection
+	add := func(suffix string, spec v1alpha1.ConnectionSpec) {
+		out = append(out, &v1alpha1.Connection{
+			TypeMeta:   metav1.TypeMeta{APIVersion: v1alpha1.SchemeGroupVersion.String(), Kind: "Connection"},
+			ObjectMeta: metav1.ObjectMeta{Name: runtime + "-" + suffix}, Spec: spec,
+		})
+	}
+	if len(a.hosts) > 0 {
+		spec, err := a.hostsSpec()
+		if err != nil {
+			return nil, err
+		}
+		add(strings.Replace(a.hosts[0], patterns.Wildcard, "any.", 1), spec)
+	}
+	if a.internet {
+		add("internet", v1alpha1.ConnectionSpec{ConnectionAccess: v1alpha1.ConnectionAccess{AllPublicHosts: true}})
+	}
+	if len(out) > 0 {
+		out[0].Name = cmp.Or(name, out[0].Name)
+	}
+	for _, c := range out {
+		if err := validateConnection(c); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
+
+func (a *access) hostsSpec() (v1alpha1.ConnectionSpec, error) {
+	spec := v1alpha1.ConnectionSpec{ConnectionAccess: v1alpha1.ConnectionAccess{Hosts: a.hosts, Port: a.port}}
+	if a.caFile != "" {
+		bundle, err := os.ReadFile(a.caFile)
+		if err != nil {
+			return spec, fmt.Errorf("reading --ca-file: %w", err)
+		}
+		if len(bundle) == 0 {
+			return spec, fmt.Errorf("--ca-file %s is empty: give a file with PEM certificates", a.caFile)
+		}
+		spec.CABundle = string(bundle)
+	}
+	if a.secret == "" {
+		return spec, nil
+	}
+	name, key, _ := strings.Cut(a.secret, ":")
+	credential := v1alpha1.Credential{
+		Type: v1alpha1.CredentialBearer, SecretRef: v1alpha1.SecretKeyReference{Name: name, Key: cmp.Or(key, "token")},
+		Username: a.username, Header: a.header, Hosts: a.hosts,
+	}
+	switch {
+	case a.username != "":
+		credential.Type = v1alpha1.CredentialBasic
+	case a.header != "":
+		credential.Type = v1alpha1.CredentialHeader
+	}
+	spec.Credentials = []v1alpha1.Credential{credential}
+	return spec, nil
+}
+
+// validateConnection finds what the server would refuse, so that init does not apply half of its objects.
+func validateConnection(c *v1alpha1.Connection) error {
+	internal := &sandbox.Connection{}
+	if err := v1alpha1.Convert_v1alpha1_Connection_To_sandbox_Connection(defaulted(c), internal, nil); err != nil {
+		return err
+	}
+	internal.Namespace = metav1.NamespaceDefault
+	errs := validation.ValidateConnection(internal)
+	if len(errs) == 0 {
+		return nil
+	}
+	// The name is made of a host, so a fault of the host says more.
+	first := errs[0]
+	i := slices.IndexFunc(errs, func(err *field.Error) bool { return strings.HasPrefix(err.Field, "spec.") })
+	if i >= 0 {
+		first = errs[i]
+	}
+	return fmt.Errorf("the Connection would be invalid: %w", first)
+}
+
+// defaulted returns a copy of a Connection as the server would store it.
+func defaulted(c *v1alpha1.Connection) *v1alpha1.Connection {
+	c = c.DeepCopy()
+	v1alpha1.SetObjectDefaults_Connection(c)
+	return c
+}

@@ -1,0 +1,54 @@
+package setup
+
+import (
+	"context"
+	"fmt"
+
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+)
+
+// impliedOptions are the fields of a class that have no flag, and that init sets only in a new one.
+type impliedOptions struct {
+	Hostname                      string
+	RemoveStaleLocks, GitBaseline bool
+}
+
+// followExistingClass keeps init from changing how the sandboxes of an existing class behave.
+func (o *initOptions) followExistingClass(ctx context.Context) error {
+	class := &v1alpha1.SandboxClass{}
+	err := o.cluster.Get(ctx, o.Name+"-shell", class)
+	if err == nil {
+		tools := ptr.Deref(class.Spec.ToolServer, v1alpha1.ToolServer{})
+		o.impliedOptions = impliedOptions{class.Spec.Hostname, tools.RemoveStaleLocks, tools.GitBaseline}
+		return o.checkNoConversion(class)
+	}
+	if o.apply && client.IgnoreNotFound(err) != nil { // printing needs no cluster
+		return fmt.Errorf("looking for an existing class: %w", err)
+	}
+	o.impliedOptions = impliedOptions{RemoveStaleLocks: o.Snapshots, GitBaseline: o.Project != ""}
+	if o.Snapshots || o.HasWorkspace() { // their files outlive a pod
+		o.Hostname = "sandbox"
+	}
+	return nil
+}
+
+// checkNoConversion refuses to give full root, snapshots or a workspace to an existing class, whose users rely on its
+// restrictions and its files.
+func (o *initOptions) checkNoConversion(class *v1alpha1.SandboxClass) error {
+	const refusal = "SandboxClass %s exists without %s, and init does not convert a class: " +
+		"choose another --name, or delete that class first"
+	switch {
+	case o.Evaluations && !class.Spec.Evaluations:
+		return fmt.Errorf(refusal, class.Name, "evaluations")
+	case o.FullRoot && !class.Spec.FullRoot:
+		return fmt.Errorf(refusal, class.Name, "full root")
+	case o.Snapshots && !class.Spec.Snapshots:
+		return fmt.Errorf(refusal, class.Name, "snapshots")
+	case o.Project != "" && (class.Spec.Filesystem == nil || class.Spec.Filesystem.Workspace == nil):
+		return fmt.Errorf(refusal, class.Name, "a workspace")
+	}
+	return nil
+}
