@@ -95,11 +95,23 @@ test-cluster:
 	hack/install-packages.sh
 	go run ./hack/cluster up --fake-nodes=2
 
+# make test-NAME runs the folder test/suites/NAME. Further down, these targets only get their lines for make help.
+# test-oldest-kubernetes has its own recipe, because it brings its own cluster.
+FOLDER_SUITES := $(patsubst test/suites/%/,test-%,$(sort $(dir $(wildcard test/suites/*/*_test.go))))
+.PHONY: $(FOLDER_SUITES)
+$(filter-out test-oldest-kubernetes,$(FOLDER_SUITES)): test-%: test-cluster
+	$(SUITE) ./test/suites/$* $(SUITE_ARGS)
+
+test-approval test-full-root test-images test-smoke test-snapshots test-templates: SUITE_ARGS := -parallel=4
+test-install: SUITE_ARGS := ./test/monitoring -p=1
+test-upgrade-format-%: SUITE_ARGS := -earlier
+
 # The suites of make test, beside verify.
 
+# The tests of test/suites/NAME all need a cluster, and linking them only to skip them is slow.
 .PHONY: unit
 unit: ## Run all tests that need no cluster, browser or client package (VERBOSE=1 names each test)
-	$(GO_TEST) -short $(if $(VERBOSE),-v) $(PACKAGES) $(NO_RECORD)
+	$(GO_TEST) -short $(if $(VERBOSE),-v) $$(go list -e -find $(PACKAGES) | grep -v '/test/suites/[^/]*$$') $(NO_RECORD)
 
 .PHONY: test-release-tool
 test-release-tool: ## Test what writes a release, and its chart
@@ -110,9 +122,7 @@ test-clients: ## Test the Python and TypeScript packages and E2B's SDK against t
 	clients/test/run.sh
 	$(SUITE) ./test/clients/... -skip=$(SNAPSHOT_CLIENTS)
 
-.PHONY: test-smoke
-test-smoke: test-cluster ## Make one pass through the installed product, in real pods
-	$(SUITE) -parallel=4 ./test/install -run='^TestSmoke$$'
+test-smoke: ## Make one pass through the installed product, in real pods
 
 .PHONY: test-formats
 test-formats: test-cluster ## Open and use what earlier versions have stored
@@ -167,95 +177,38 @@ e2e-sandboxes: test-cluster ## Test sandboxes in real pods
 test-isolation: test-cluster ## Attack sandboxes in real pods from within, and print what was promised, tried and found
 	$(SUITE) -parallel=6 ./test/e2e/isolation
 
-.PHONY: test-coding-agent
-test-coding-agent: test-cluster ## Work in a Debian sandbox through the gateway, with other people's clients
-	$(SUITE) ./test/install -run='^TestCodingAgent$$'
-
-.PHONY: test-full-root
-test-full-root: test-cluster ## Install Debian's packages as full root, and choose a sandbox's image, size and network
-	$(SUITE) -parallel=4 ./test/install -run='^TestFullRoot$$'
-
-.PHONY: test-snapshots
-test-snapshots: test-cluster ## Take snapshots of real sandboxes, restore them, and fork a running PostgreSQL
-	$(SUITE) -parallel=4 ./test/install -run='^TestSnapshots$$'
-
-.PHONY: test-templates
-test-templates: test-cluster ## Build Dockerfiles in real sandboxes, also while the server and the gateway are killed
-	$(SUITE) -parallel=4 ./test/install -run='^TestTemplates$$'
-
-.PHONY: test-snapshot-faults
-test-snapshot-faults: test-cluster ## Kill the server, the store and pods during transfers, fill the store, and damage an archive
-	$(SUITE) ./test/install -run='^TestSnapshotFaults$$'
-
-.PHONY: test-suspension-faults
-test-suspension-faults: test-cluster ## Do the same to sandboxes that are being suspended with their whole disk, or resumed
-	$(SUITE) ./test/install -run='^TestSuspensionFaults$$'
+test-coding-agent: ## Work in a Debian sandbox through the gateway, with other people's clients
+test-full-root: ## Install Debian's packages as full root, and choose a sandbox's image, size and network
+test-snapshots: ## Take snapshots of real sandboxes, restore them, and fork a running PostgreSQL
+test-templates: ## Build Dockerfiles in real sandboxes, also while the server and the gateway are killed
+test-snapshot-faults: ## Kill the server, the store and pods during transfers, fill the store, and damage an archive
+test-suspension-faults: ## Do the same to sandboxes that are being suspended with their whole disk, or resumed
 
 .PHONY: test-evaluations
 test-evaluations: test-inspect test-inspect-batch test-harbor test-scores test-oracles ## Test the providers for both evaluation harnesses
 
-.PHONY: test-inspect
-test-inspect: test-cluster ## Run Inspect AI's own checks and its evaluations on sandboxes
-	$(SUITE) ./test/install -run='^TestEvaluations_Inspect$$'
-
-.PHONY: test-inspect-batch
-test-inspect-batch: test-cluster ## Run 200 samples of Inspect AI while a gateway replica and two pods are lost
-	$(SUITE) ./test/install -run='^TestEvaluations_InspectBatch$$'
-
-.PHONY: test-harbor
-test-harbor: test-cluster ## Run Harbor's trials on sandboxes, and follow the page "Run evaluations"
-	$(SUITE) ./test/install -run='^TestEvaluations_Harbor$$'
-
-.PHONY: test-scores
-test-scores: test-cluster ## Run tasks in both harnesses whose scores depend on a difference from Docker
-	$(SUITE) ./test/install -run='^TestEvaluations_Scores$$'
-
-.PHONY: test-oracles
-test-oracles: test-cluster ## Compare builds with buildah, and the reading of real evaluations with Docker Compose
-	$(SUITE) ./test/install -run='^TestEvaluations_Oracles$$'
-
-.PHONY: test-approval
-test-approval: test-cluster ## Test proposals, merges, push and pull in real pods, and try to get around an approval
-	$(SUITE) -parallel=4 ./test/install -run='^TestApproval$$'
-
-.PHONY: test-manual
-test-manual: test-cluster ## Follow the pages of the manual
-	$(SUITE) ./test/install -run='^TestManual_'
-
-.PHONY: test-release
-test-release: test-cluster ## Install, use, upgrade and remove a release, by install.yaml and by the chart
-	$(SUITE) ./test/install -run='^TestRelease$$'
-
-.PHONY: test-quickstart
-test-quickstart: test-cluster ## Run make install without privileges, through the cluster's registry, and follow the quickstart
-	$(SUITE) ./test/install -run='^TestQuickstart$$'
-
-.PHONY: test-images
-test-images: test-cluster ## Pull, move and remove images, and break their registry, while sandboxes start and resume
-	$(SUITE) -parallel=4 ./test/install -run='^TestImages$$'
+test-inspect: ## Run Inspect AI's own checks and its evaluations on sandboxes
+test-inspect-batch: ## Run 200 samples of Inspect AI while a gateway replica and two pods are lost
+test-harbor: ## Run Harbor's trials on sandboxes, and follow the page "Run evaluations"
+test-scores: ## Run tasks in both harnesses whose scores depend on a difference from Docker
+test-oracles: ## Compare builds with buildah, and the reading of real evaluations with Docker Compose
+test-approval: ## Test proposals, merges, push and pull in real pods, and try to get around an approval
+test-manual: ## Follow the pages of the manual
+test-release: ## Install, use, upgrade and remove a release, by install.yaml and by the chart
+test-quickstart: ## Run make install without privileges, through the cluster's registry, and follow the quickstart
+test-images: ## Pull, move and remove images, and break their registry, while sandboxes start and resume
 
 .PHONY: test-oldest-kubernetes
 test-oldest-kubernetes: ## Run the smoke test, full root and a snapshot on Kubernetes 1.34 with crun, which replaces the local cluster
 	hack/install-packages.sh
-	hack/with-oldest-kubernetes.sh $(SUITE) -parallel=4 ./test/install -run='^Test(Smoke|FullRoot|OldestKubernetes)$$'
+	hack/with-oldest-kubernetes.sh $(SUITE) -p=1 -parallel=4 ./test/suites/{full-root,oldest-kubernetes,smoke}
 
-.PHONY: test-doctor
-test-doctor: test-cluster ## Run kubectl sandbox doctor on a healthy installation and on broken ones
-	$(SUITE) ./test/install -run='^TestDoctor$$'
-
-.PHONY: test-ha
-test-ha: test-cluster ## Roll three replicas out and back, and stop their leader, while acquires run
-	$(SUITE) ./test/install -run='^TestHA$$'
-
-.PHONY: test-install
-test-install: test-cluster ## Run the tests of test/install that have no target of their own, and test the monitoring
-	$(SUITE) -p=1 ./test/install ./test/monitoring -skip='^Test(Smoke|CodingAgent|Approval|FullRoot|Snapshots|Templates|SnapshotFaults|SuspensionFaults|Evaluations_.*|Manual_.*|Release|Quickstart|Images|OldestKubernetes|Doctor|HA|Upgrade_.*)$$'
+test-doctor: ## Run kubectl sandbox doctor on a healthy installation and on broken ones
+test-ha: ## Roll three replicas out and back, and stop their leader, while acquires run
+test-install: ## Test the overlays and their components, a backup and its restore, and the monitoring
 
 .PHONY: test-upgrade
-test-upgrade: $(addprefix test-upgrade-format-,1 2 3 4) ## Upgrade a running installation of each release, which it builds from git's history (test-upgrade-format-N: of one)
-
-test-upgrade-format-%: test-cluster
-	$(SUITE) ./test/install -run='^TestUpgrade_FromFormat$*_' -earlier
+test-upgrade: $(filter test-upgrade-format-%,$(FOLDER_SUITES)) ## Upgrade a running installation of each release, which it builds from git's history (test-upgrade-format-N: of one)
 
 .PHONY: test-nodes
 test-nodes: test-prepare ## Test the installed server on a side cluster with two real nodes and DNS (ONLY=pattern of test names)
@@ -274,7 +227,7 @@ test-abuse: test-cluster ## Have a hostile tenant wear the server down while oth
 
 .PHONY: screenshots
 screenshots: test-cluster test-prepare ## Take a picture of each view of kubectl sandbox ui into test-results/screenshots, and update the two in docs/images
-	$(SUITE) ./test/install -run='^TestCodingAgent$$/^the_page$$' -screenshots=$(abspath test-results/screenshots)
+	$(SUITE) ./test/suites/coding-agent -run='^TestCodingAgent$$/^the_page$$' -screenshots=$(abspath test-results/screenshots)
 	cp $(patsubst %,test-results/screenshots/ui-%.png,overview review) docs/images/
 
 FUZZ_TARGETS := FuzzValidateSandboxAcquire FuzzSandboxTouch FuzzValidateSandboxRelease FuzzValidateSandboxSync FuzzValidateSandboxClass FuzzValidateSandboxClaim

@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -65,56 +64,23 @@ func TestParts_TheScheduledWorkflowRunsThemAll(t *testing.T) {
 	assert.ElementsMatch(t, targetsOf(parts), workflow.Jobs["part"].Strategy.Matrix.Target)
 }
 
-const installFolder = "./test/install"
+// The Makefile turns a new folder of test/suites into a target, but nothing runs that until it is in the plan.
+func TestFull_RunsEachTestOfAnInstallationOnce(t *testing.T) {
+	targets := targetsOf(full.stages)
+	assert.Len(t, slices.Compact(slices.Sorted(slices.Values(targets))), len(targets), "a target is in the plan twice")
 
-// selectedBy returns those tests of installFolder that a suite runs, and whether it names that folder at all.
-func selectedBy(t *testing.T, s suite, tests []string) (selected []string, names bool) {
-	dryRun := exec.CommandContext(t.Context(), "make", "--dry-run", s.target)
+	dryRun := exec.CommandContext(t.Context(), "make", append([]string{"--dry-run"}, targets...)...)
 	dryRun.Dir = root
 	out, err := dryRun.CombinedOutput()
 	require.NoError(t, err, "%s", out)
+	assert.NotContains(t, string(out), "Nothing to be done", "a target has neither a folder nor a recipe")
+	assert.NotContains(t, string(out), "overriding recipe", "a folder has the name of another target")
 
-	run := regexp.MustCompile("")
-	skip := regexp.MustCompile("^$")
-	words := strings.Fields(strings.ReplaceAll(string(out), "'", ""))
-	for _, word := range words {
-		switch name, value, _ := strings.Cut(word, "="); name {
-		case "-run":
-			run = regexp.MustCompile(value)
-		case "-skip":
-			skip = regexp.MustCompile(value)
+	err = fs.WalkDir(os.DirFS(path.Join(root, "test/suites")), ".", func(file string, _ fs.DirEntry, err error) error {
+		if strings.HasSuffix(file, "_test.go") && !strings.HasPrefix(file, "internal/") {
+			assert.Contains(t, targets, "test-"+path.Dir(file), "make test-full does not run test/suites/%s", file)
 		}
-	}
-	if !slices.Contains(words, installFolder) {
-		return nil, false
-	}
-	for _, test := range tests {
-		if run.MatchString(test) && !skip.MatchString(test) {
-			selected = append(selected, test)
-		}
-	}
-	return selected, true
-}
-
-// Several suites share that folder by patterns, and go test passes if a pattern selects nothing.
-func TestFull_RunsEachTestOfAnInstallationOnce(t *testing.T) {
-	files, err := fs.Glob(os.DirFS(root), path.Join(installFolder, "*_test.go"))
+		return err
+	})
 	require.NoError(t, err)
-	var tests []string
-	for _, file := range files {
-		for _, match := range regexp.MustCompile(`(?m)^func (Test\w+)\(t `).FindAllStringSubmatch(read(t, file), -1) {
-			tests = append(tests, match[1])
-		}
-	}
-	require.NotEmpty(t, tests)
-
-	var run []string
-	for _, s := range suitesOf(full.stages) {
-		if selected, names := selectedBy(t, s, tests); names {
-			assert.NotEmpty(t, selected, "%s selects no test", s.target)
-			run = append(run, selected...)
-		}
-	}
-	alsoOnOldestKubernetes := []string{"TestSmoke", "TestFullRoot"}
-	assert.ElementsMatch(t, append(tests, alsoOnOldestKubernetes...), run)
 }

@@ -42,7 +42,8 @@ func install(t *testing.T, c *framework.Cluster, members *framework.EtcdCluster)
 	ctx, cancel := context.WithTimeout(t.Context(), installTimeout)
 	defer cancel()
 	require.NoError(t, errors.Join(c.InstallOmnia(ctx), c.LoadSampleImages(ctx)))
-	installation, err := c.InstallOverlay(ctx, "test/install/ha", func(ctx context.Context) error { return c.GiveEtcd(ctx, members.Access()) })
+	installation, err := c.InstallOverlay(ctx, "test/suites/ha/testdata",
+		func(ctx context.Context) error { return c.GiveEtcd(ctx, members.Access()) })
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), uninstallTimeout)

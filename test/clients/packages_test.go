@@ -8,8 +8,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/test/clients/harness"
 )
 
-// inComputer enters the folder of the programs that test/install also runs, on real pods.
-const inComputer = "cd test/install/testdata/computer; "
+// inComputer enters the folder of the programs that test-coding-agent also runs, on real pods.
+const inComputer = "cd test/suites/coding-agent/testdata/computer; "
 
 func TestPython_Streams(t *testing.T) {
 	t.Parallel()

@@ -18,7 +18,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/test/clients/harness"
 )
 
-// TestPython_Preview does what the page of devserver.py does in a browser. test/install opens it in Chromium.
+// TestPython_Preview does what the page of devserver.py does in a browser. test-coding-agent opens it in Chromium.
 func TestPython_Preview(t *testing.T) {
 	t.Parallel()
 	ns := harness.NewNamespace(t)

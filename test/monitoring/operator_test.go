@@ -50,7 +50,8 @@ func prometheusConfig(t *testing.T, c *framework.Cluster, server *framework.Serv
 	}))
 }
 
-// scrapeConfigs name the server by its address, since it is no pod. test/install checks that selector and port match the shipped Service.
+// scrapeConfigs name the server by its address, since it is no pod. test/suites/install checks that selector and
+// port match the shipped Service.
 func scrapeConfigs(t *testing.T, c *framework.Cluster, server *framework.Server) (configs []object) {
 	t.Helper()
 	var monitor serviceMonitor
