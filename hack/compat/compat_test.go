@@ -104,15 +104,38 @@ func TestAddDeclarations(t *testing.T) {
 	assert.Equal(t, promises{"A": "class extends B", "A.create": "", "A.create.depth": "", "A.name": ""}, got)
 }
 
-func TestDiffGo(t *testing.T) {
-	compiled := func(path, source string) *types.Package {
-		files := token.NewFileSet()
-		file, err := parser.ParseFile(files, "p.go", "package p\n"+source, 0)
-		require.NoError(t, err)
-		p, err := new(types.Config).Check(module+"/"+path, files, []*ast.File{file}, nil)
-		require.NoError(t, err)
-		return p
+// tree has the packages of one version, by their paths.
+type tree map[string]*types.Package
+
+func (in tree) Import(path string) (*types.Package, error) { return in[path], nil }
+
+func (in tree) compile(t *testing.T, path, source string) *types.Package {
+	files := token.NewFileSet()
+	file, err := parser.ParseFile(files, "p.go", "package p\n"+source, 0)
+	require.NoError(t, err)
+	in[path], err = (&types.Config{Importer: in}).Check(module+"/"+path, files, []*ast.File{file}, nil)
+	require.NoError(t, err)
+	return in[path]
+}
+
+func TestDiffGo_ATypeBehindAnAlias_IsComparedByItsMembers(t *testing.T) {
+	version := func(internal, public string) []*types.Package {
+		in := tree{}
+		in.compile(t, "internal/x", internal)
+		return []*types.Package{in.compile(t, "a", public), in.compile(t, "b", `import a "a"; func Use(a.T) {}`)}
 	}
+	const whole, alias = "type U struct{ F int }; func (U) M() {}", `import x "internal/x"; type T = x.U`
+	for _, released := range []string{"type T struct{ F int }; func (T) M() {}", alias} {
+		assert.Empty(t, diffGo(version(whole, released), version(whole, alias)))
+		found := changes(diffGo(version(whole, released), version("type U struct{ F string }", alias)))
+		require.Len(t, found, 2)
+		assert.Regexp(t, `a\.T\.F: changed from int to string`, found)
+		assert.Regexp(t, `a\.T\.M: removed`, found)
+	}
+}
+
+func TestDiffGo(t *testing.T) {
+	compiled := func(path, source string) *types.Package { return tree{}.compile(t, path, source) }
 	const one, two = "type I interface{ A() }\n", "type I interface{ A(); B() }\n"
 	released := []*types.Package{compiled("pkg/a", one+"func Old() {}"), compiled("generated/b", one), compiled("pkg/gone", "")}
 	offered := []*types.Package{compiled("pkg/a", two+"func New() {}"), compiled("generated/b", two)}

@@ -41,7 +41,7 @@ func loadGo(ctx context.Context, root string) ([]*types.Package, error) {
 		if len(p.Errors) > 0 {
 			return nil, fmt.Errorf("loading %s: %w", p.PkgPath, p.Errors[0])
 		}
-		if p.Name != "main" && !slices.Contains(strings.Split(p.PkgPath, "/"), "internal") {
+		if p.Name != "main" && !isInternal(p.Types) {
 			out = append(out, p.Types)
 		}
 	}
@@ -73,7 +73,30 @@ func readGoRecord(folder string) ([]*types.Package, error) {
 	return released, nil
 }
 
+// adoptAliasedTypes gives each type of an internal package the name and the package of its public alias, by which
+// programs know it. apidiff then compares its fields and methods. Otherwise it would report every move as a break, and
+// would overlook any later change of the type.
+func adoptAliasedTypes(public []*types.Package) {
+	for _, p := range public {
+		for _, name := range p.Scope().Names() {
+			alias, isType := p.Scope().Lookup(name).(*types.TypeName)
+			if !isType || !alias.Exported() {
+				continue
+			}
+			if named, ok := types.Unalias(alias.Type()).(*types.Named); ok && isInternal(named.Obj().Pkg()) {
+				*named.Obj() = *types.NewTypeName(alias.Pos(), p, name, named.Origin())
+			}
+		}
+	}
+}
+
+func isInternal(p *types.Package) bool {
+	return p != nil && slices.Contains(strings.Split(p.Path(), "/"), "internal")
+}
+
 func diffGo(released, offered []*types.Package) []breakage {
+	adoptAliasedTypes(released)
+	adoptAliasedTypes(offered)
 	var out []breakage
 	for _, old := range released {
 		path := strings.TrimPrefix(old.Path(), module+"/")
