@@ -10,7 +10,8 @@ import (
 )
 
 // The first format of stored data named claims by another hash, and ran each sandbox in a Deployment that was named after its claim.
-// registry/sandboxclaim/migrate.go converts such claims. The constants describe that format, and must not follow today's.
+// registry/internal/claims/migrate.go converts such claims. The constants describe that format, and must not
+// follow today's.
 const (
 	format1Digits     = 13
 	format1NameLength = 55

@@ -16,7 +16,6 @@ import (
 	"k8s.io/apiserver/pkg/registry/generic"
 	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
 	"k8s.io/apiserver/pkg/registry/rest"
-	"k8s.io/apiserver/pkg/storage/names"
 	"k8s.io/utils/clock"
 	"k8s.io/utils/lru"
 
@@ -26,12 +25,18 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/agentsession"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/governance"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
 	"github.com/altairalabs/omnia-sandboxes/registry/sharing"
 	"github.com/altairalabs/omnia-sandboxes/registry/status"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
-var resource = sandbox.Resource("agentsessions")
+var kind = strategies.Kind{
+	Plural: "agentsessions", Singular: "agentsession",
+	Empty: &sandbox.AgentSession{}, EmptyList: &sandbox.AgentSessionList{},
+}
+
+var resource = sandbox.Resource(kind.Plural)
 
 // Config is what the registry needs.
 type Config struct {
@@ -64,29 +69,22 @@ func (*REST) ShortNames() []string { return []string{"ags"} }
 
 // NewREST builds the storage.
 func NewREST(c Config) (*REST, error) {
-	rules, r := strategy{rest.DeclarativeValidation{Scheme: c.Scheme}, names.SimpleNameGenerator}, &REST{config: c}
-	r.Store = &genericregistry.Store{
-		NewFunc:                   func() runtime.Object { return &sandbox.AgentSession{} },
-		NewListFunc:               func() runtime.Object { return &sandbox.AgentSessionList{} },
-		DefaultQualifiedResource:  resource,
-		SingularQualifiedResource: sandbox.Resource("agentsession"),
-		CreateStrategy:            rules,
-		UpdateStrategy:            rules,
-		DeleteStrategy:            rules,
-		ResetFieldsStrategy:       rules,
-		BeginCreate:               r.beginApply,
-		TableConvertor:            tableConvertor{},
+	rules := strategy{DeclarativeValidation: rest.DeclarativeValidation{Scheme: c.Scheme}}
+	store, err := kind.NewStore(rules, tableConvertor{},
+		generic.StoreOptions{RESTOptions: c.RESTOptions, AttrFunc: sharing.Attributes(getAttrs)})
+	if err != nil {
+		return nil, err
 	}
-	if err := r.CompleteWithOptions(&generic.StoreOptions{RESTOptions: c.RESTOptions, AttrFunc: sharing.Attributes(getAttrs)}); err != nil {
-		return nil, fmt.Errorf("building the storage of agentsessions: %w", err)
-	}
+	r := &REST{Store: store, config: c}
+	r.BeginCreate = r.beginApply
 	r.EnableGarbageCollection = false // the propagationPolicy of a deletion is ignored: no agent outlives its session
 	r.space = space{sessions: r.Store, clock: c.Clock, maxCount: maxSessions, maxBytes: maxBytes, tallies: lru.New(talliedNamespaces)}
-	statusStore := *r.Store
-	statusStore.UpdateStrategy, statusStore.ResetFieldsStrategy, statusStore.BeginUpdate = statusStrategy{rules}, statusStrategy{rules}, beginStatusUpdate
-	r.Status = &status.REST{Store: &statusStore}
-	r.Activity, r.Result = &ActionREST{&sandbox.AgentSessionActivity{}, &statusStore, c.Clock}, &ActionREST{&sandbox.AgentSessionResult{}, &statusStore, c.Clock}
-	var err error
+	keepSpec := func(next, old *sandbox.AgentSession) { next.Spec = old.Spec }
+	statusStore := strategies.StatusStore(store, rules, keepSpec, validation.ValidateAgentSessionStatusUpdate)
+	statusStore.BeginUpdate = beginStatusUpdate
+	r.Status = &status.REST{Store: statusStore}
+	r.Activity = &ActionREST{&sandbox.AgentSessionActivity{}, statusStore, c.Clock}
+	r.Result = &ActionREST{&sandbox.AgentSessionResult{}, statusStore, c.Clock}
 	r.joined, err = txn.Over(r.Store, c.RESTOptions, c.Etcd)
 	return r, err
 }

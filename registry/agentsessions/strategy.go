@@ -15,37 +15,24 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
-	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/apiserver/pkg/registry/generic"
 	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
 	"k8s.io/apiserver/pkg/registry/rest"
-	"k8s.io/apiserver/pkg/storage/names"
 	"k8s.io/utils/ptr"
-	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/agentsession"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
-	"github.com/altairalabs/omnia-sandboxes/registry/status"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/convert"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
 )
 
 type strategy struct {
 	rest.DeclarativeValidation // checks the +k8s tags of v1alpha1, besides Validate and ValidateUpdate
-	names.NameGenerator
-}
-
-var (
-	_ rest.RESTCreateStrategy = strategy{}
-	_ rest.RESTUpdateStrategy = statusStrategy{}
-)
-
-func (strategy) NamespaceScoped() bool { return true }
-
-func (strategy) GetResetFields() map[fieldpath.APIVersion]*fieldpath.Set {
-	return status.ResetFields("status")
+	strategies.WithStatus
 }
 
 // PrepareForCreate sets the finalizer, and the annotation by which an export is recognized. The status is that of judge, which can fail as this cannot.
@@ -116,27 +103,6 @@ func (strategy) WarningsOnUpdate(_ context.Context, obj, old runtime.Object) []s
 	return nil
 }
 
-func (strategy) Canonicalize(runtime.Object)                   {}
-func (strategy) AllowCreateOnUpdate(context.Context) bool      { return false }
-func (strategy) AllowUnconditionalUpdate(context.Context) bool { return false }
-
-// statusStrategy is the strategy of the status subresource, which changes nothing but the status.
-type statusStrategy struct{ strategy }
-
-func (statusStrategy) GetResetFields() map[fieldpath.APIVersion]*fieldpath.Set {
-	return status.ResetFields("metadata", "spec")
-}
-
-func (statusStrategy) PrepareForUpdate(_ context.Context, obj, old runtime.Object) {
-	s, before := obj.(*sandbox.AgentSession), old.(*sandbox.AgentSession)
-	metav1.ResetObjectMetaForStatus(&s.ObjectMeta, &before.ObjectMeta)
-	s.Spec = before.Spec
-}
-
-func (statusStrategy) ValidateUpdate(_ context.Context, obj, old runtime.Object) field.ErrorList {
-	return validation.ValidateAgentSessionStatusUpdate(obj.(*sandbox.AgentSession), old.(*sandbox.AgentSession))
-}
-
 // beginStatusUpdate refuses all others, because tokens are minted from the status.
 func beginStatusUpdate(ctx context.Context, obj, _ runtime.Object, _ *metav1.UpdateOptions) (genericregistry.FinishFunc, error) {
 	if !access.IsByServer(ctx) {
@@ -159,7 +125,5 @@ func getAttrs(obj runtime.Object) (labels.Set, fields.Set, error) {
 
 // versioned converts a session for pkg/agentsession. The two share their memory.
 func versioned(obj runtime.Object) *v1alpha1.AgentSession {
-	out := &v1alpha1.AgentSession{}
-	utilruntime.Must(v1alpha1.Convert_sandbox_AgentSession_To_v1alpha1_AgentSession(obj.(*sandbox.AgentSession), out, nil)) // both versions have the same fields
-	return out
+	return convert.With(obj.(*sandbox.AgentSession), v1alpha1.Convert_sandbox_AgentSession_To_v1alpha1_AgentSession)
 }

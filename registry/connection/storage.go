@@ -2,21 +2,26 @@ package connection
 
 import (
 	"context"
-	"fmt"
 
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
 	"k8s.io/apiserver/pkg/registry/generic"
 	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
 	"k8s.io/apiserver/pkg/registry/rest"
-	"k8s.io/apiserver/pkg/storage/names"
 	"k8s.io/utils/clock"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
 	"github.com/altairalabs/omnia-sandboxes/registry/status"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
+
+var kind = strategies.Kind{
+	Plural: "connections", Singular: "connection",
+	Empty: &sandbox.Connection{}, EmptyList: &sandbox.ConnectionList{},
+}
 
 // REST serves Connections.
 type REST struct {
@@ -34,30 +39,20 @@ func (*REST) ShortNames() []string { return []string{"conn"} }
 
 // NewREST builds the storage. secrets says who may get a Secret of the host cluster.
 func NewREST(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, secrets authorizer.Authorizer, clock clock.PassiveClock) (*REST, error) {
-	rules := strategy{DeclarativeValidation: rest.DeclarativeValidation{Scheme: scheme}, NameGenerator: names.SimpleNameGenerator, clock: clock}
-	store := &genericregistry.Store{
-		NewFunc:                   func() runtime.Object { return &sandbox.Connection{} },
-		NewListFunc:               func() runtime.Object { return &sandbox.ConnectionList{} },
-		DefaultQualifiedResource:  sandbox.Resource("connections"),
-		SingularQualifiedResource: sandbox.Resource("connection"),
-		CreateStrategy:            rules,
-		UpdateStrategy:            rules,
-		DeleteStrategy:            rules,
-		ResetFieldsStrategy:       rules,
-		BeginCreate:               secretAccess{secrets}.beginCreate,
-		BeginUpdate:               secretAccess{secrets}.beginUpdate,
-		TableConvertor:            tableConvertor{},
+	rules := strategy{DeclarativeValidation: rest.DeclarativeValidation{Scheme: scheme}, clock: clock}
+	store, err := kind.NewStore(rules, tableConvertor{}, generic.StoreOptions{RESTOptions: getter})
+	if err != nil {
+		return nil, err
 	}
-	if err := store.CompleteWithOptions(&generic.StoreOptions{RESTOptions: getter}); err != nil {
-		return nil, fmt.Errorf("building the storage of connections: %w", err)
-	}
+	store.BeginCreate = secretAccess{secrets}.beginCreate
+	store.BeginUpdate = secretAccess{secrets}.beginUpdate
 	reader, err := txn.NewReader(store, getter)
 	if err != nil {
 		return nil, err
 	}
-	statusStore := *store
-	statusStore.UpdateStrategy, statusStore.ResetFieldsStrategy, statusStore.BeginUpdate = statusStrategy{rules}, statusStrategy{rules}, nil
-	return &REST{Store: store, Status: &status.REST{Store: &statusStore}, reader: reader}, nil
+	keepSpec := func(next, old *sandbox.Connection) { next.Spec = old.Spec }
+	statusStore := strategies.StatusStore(store, rules, keepSpec, validation.ValidateConnectionUpdate)
+	return &REST{Store: store, Status: &status.REST{Store: statusStore}, reader: reader}, nil
 }
 
 // Find reads a Connection of the namespace of ctx, as txn.Reader does; nil if there is none.

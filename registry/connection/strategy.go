@@ -9,32 +9,18 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/apiserver/pkg/registry/rest"
-	"k8s.io/apiserver/pkg/storage/names"
 	"k8s.io/utils/clock"
-	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/registry/status"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
 )
 
 type strategy struct {
 	rest.DeclarativeValidation // checks the +k8s tags of v1alpha1, besides Validate and ValidateUpdate
-	names.NameGenerator
+	strategies.WithStatus
 	clock clock.PassiveClock
-}
-
-var (
-	_ rest.RESTCreateStrategy            = strategy{}
-	_ rest.RESTUpdateStrategy            = strategy{}
-	_ rest.DeclarativeValidationStrategy = strategy{}
-)
-
-func (strategy) NamespaceScoped() bool { return true }
-
-func (strategy) GetResetFields() map[fieldpath.APIVersion]*fieldpath.Set {
-	return status.ResetFields("status")
 }
 
 func (s strategy) PrepareForCreate(_ context.Context, obj runtime.Object) {
@@ -68,25 +54,4 @@ func (strategy) Validate(_ context.Context, obj runtime.Object) field.ErrorList 
 
 func (strategy) ValidateUpdate(_ context.Context, obj, old runtime.Object) field.ErrorList {
 	return validation.ValidateConnectionUpdate(obj.(*sandbox.Connection), old.(*sandbox.Connection))
-}
-
-func (strategy) WarningsOnCreate(context.Context, runtime.Object) []string { return nil }
-func (strategy) WarningsOnUpdate(context.Context, runtime.Object, runtime.Object) []string {
-	return nil
-}
-func (strategy) Canonicalize(runtime.Object)                   {}
-func (strategy) AllowCreateOnUpdate(context.Context) bool      { return false }
-func (strategy) AllowUnconditionalUpdate(context.Context) bool { return false }
-
-// statusStrategy is the strategy of the status subresource, which changes nothing but the status.
-type statusStrategy struct{ strategy }
-
-func (statusStrategy) GetResetFields() map[fieldpath.APIVersion]*fieldpath.Set {
-	return status.ResetFields("metadata", "spec")
-}
-
-func (statusStrategy) PrepareForUpdate(_ context.Context, obj, old runtime.Object) {
-	c, before := obj.(*sandbox.Connection), old.(*sandbox.Connection)
-	metav1.ResetObjectMetaForStatus(&c.ObjectMeta, &before.ObjectMeta)
-	c.Spec = before.Spec
 }

@@ -9,12 +9,17 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
 	"github.com/altairalabs/omnia-sandboxes/registry/printing"
 )
 
 var agents = kind[*sandbox.Agent]{
-	plural: "agents", singular: "agent", namespaced: true, empty: &sandbox.Agent{}, emptyList: &sandbox.AgentList{},
-	spec: func(a *sandbox.Agent) any { return &a.Spec }, validate: validation.ValidateAgent,
+	Kind: strategies.Kind{
+		Plural: "agents", Singular: "agent",
+		Empty: &sandbox.Agent{}, EmptyList: &sandbox.AgentList{},
+	},
+	namespaced: true,
+	spec:       func(a *sandbox.Agent) any { return &a.Spec }, validate: validation.ValidateAgent,
 	columns: []metav1.TableColumnDefinition{
 		{Name: "Image", Type: "string", Description: "What runs."},
 		{Name: "Tier", Type: "string", Description: "Its TrustTier."},
@@ -26,7 +31,10 @@ var agents = kind[*sandbox.Agent]{
 }
 
 var tiers = kind[*sandbox.TrustTier]{
-	plural: "trusttiers", singular: "trusttier", empty: &sandbox.TrustTier{}, emptyList: &sandbox.TrustTierList{},
+	Kind: strategies.Kind{
+		Plural: "trusttiers", Singular: "trusttier",
+		Empty: &sandbox.TrustTier{}, EmptyList: &sandbox.TrustTierList{},
+	},
 	spec: func(t *sandbox.TrustTier) any { return &t.Spec }, validate: validation.ValidateTrustTier,
 	columns: []metav1.TableColumnDefinition{
 		{Name: "Mode", Type: "string", Description: "Direct or Claim."},
@@ -40,7 +48,10 @@ var tiers = kind[*sandbox.TrustTier]{
 }
 
 var policies = kind[*sandbox.SovereigntyPolicy]{
-	plural: "sovereigntypolicies", singular: "sovereigntypolicy", empty: &sandbox.SovereigntyPolicy{}, emptyList: &sandbox.SovereigntyPolicyList{},
+	Kind: strategies.Kind{
+		Plural: "sovereigntypolicies", Singular: "sovereigntypolicy",
+		Empty: &sandbox.SovereigntyPolicy{}, EmptyList: &sandbox.SovereigntyPolicyList{},
+	},
 	spec: func(p *sandbox.SovereigntyPolicy) any { return &p.Spec }, validate: validation.ValidateSovereigntyPolicy,
 	columns: []metav1.TableColumnDefinition{
 		{Name: "Mode", Type: "string", Description: "Enforce or Audit."},
@@ -53,8 +64,12 @@ var policies = kind[*sandbox.SovereigntyPolicy]{
 }
 
 var revocations = kind[*sandbox.AgentRevocation]{
-	plural: "agentrevocations", singular: "agentrevocation", immutable: true, empty: &sandbox.AgentRevocation{}, emptyList: &sandbox.AgentRevocationList{},
-	spec: func(r *sandbox.AgentRevocation) any { return &r.Spec }, validate: validation.ValidateAgentRevocation,
+	Kind: strategies.Kind{
+		Plural: "agentrevocations", Singular: "agentrevocation",
+		Empty: &sandbox.AgentRevocation{}, EmptyList: &sandbox.AgentRevocationList{},
+	},
+	immutable: true,
+	spec:      func(r *sandbox.AgentRevocation) any { return &r.Spec }, validate: validation.ValidateAgentRevocation,
 	columns: []metav1.TableColumnDefinition{
 		{Name: "Action", Type: "string", Description: "Terminate, Suspend or Block."},
 		{Name: "Match", Type: "string", Description: "The sessions that it is for."},

@@ -17,15 +17,19 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
 )
 
 // maxProjects is how many SandboxProjects a namespace may have. Each promotion reads all of them.
 const maxProjects = 200
 
 var projects = kind[*sandbox.SandboxProject]{
-	plural: "sandboxprojects", singular: "sandboxproject", namespaced: true,
-	empty: &sandbox.SandboxProject{}, emptyList: &sandbox.SandboxProjectList{},
-	spec: func(p *sandbox.SandboxProject) any { return &p.Spec }, validate: validateProject,
+	Kind: strategies.Kind{
+		Plural: "sandboxprojects", Singular: "sandboxproject",
+		Empty: &sandbox.SandboxProject{}, EmptyList: &sandbox.SandboxProjectList{},
+	},
+	namespaced: true,
+	spec:       func(p *sandbox.SandboxProject) any { return &p.Spec }, validate: validateProject,
 	columns: []metav1.TableColumnDefinition{
 		{Name: "Path", Type: "string", Description: "The project's directory."},
 		{Name: "Approval", Type: "boolean", Description: "Whether changes require approval."},

@@ -5,7 +5,6 @@ package governance
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -14,10 +13,9 @@ import (
 	"k8s.io/apiserver/pkg/registry/generic"
 	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
 	"k8s.io/apiserver/pkg/registry/rest"
-	"k8s.io/apiserver/pkg/storage/names"
 
-	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
 	"github.com/altairalabs/omnia-sandboxes/registry/printing"
 )
 
@@ -29,10 +27,8 @@ type object interface {
 
 // kind is what the kinds differ in.
 type kind[T object] struct {
-	plural, singular      string
+	strategies.Kind
 	namespaced, immutable bool
-	empty                 T
-	emptyList             runtime.Object
 	spec                  func(T) any
 	validate              func(T) field.ErrorList
 	// columns and cells are those between the name and the age.
@@ -42,21 +38,13 @@ type kind[T object] struct {
 
 type strategy[T object] struct {
 	rest.DeclarativeValidation // checks the +k8s tags of v1alpha1, besides Validate and ValidateUpdate
-	names.NameGenerator
+	strategies.Defaults
 	kind[T]
 }
 
 func (k kind[T]) newStore(scheme *runtime.Scheme, getter generic.RESTOptionsGetter) (*genericregistry.Store, error) {
-	rules := strategy[T]{rest.DeclarativeValidation{Scheme: scheme}, names.SimpleNameGenerator, k}
-	store := &genericregistry.Store{
-		NewFunc: k.empty.DeepCopyObject, NewListFunc: k.emptyList.DeepCopyObject,
-		DefaultQualifiedResource: sandbox.Resource(k.plural), SingularQualifiedResource: sandbox.Resource(k.singular),
-		CreateStrategy: rules, UpdateStrategy: rules, DeleteStrategy: rules, TableConvertor: rules,
-	}
-	if err := store.CompleteWithOptions(&generic.StoreOptions{RESTOptions: getter}); err != nil {
-		return nil, fmt.Errorf("building the storage of %s: %w", k.plural, err)
-	}
-	return store, nil
+	rules := strategy[T]{DeclarativeValidation: rest.DeclarativeValidation{Scheme: scheme}, kind: k}
+	return k.NewStore(rules, rules, generic.StoreOptions{RESTOptions: getter})
 }
 
 func (k kind[T]) specChanged(obj, old runtime.Object) bool {
@@ -93,14 +81,6 @@ func (s strategy[T]) ValidateUpdate(_ context.Context, obj, old runtime.Object) 
 	}
 	return append(errs, validation.NewErrors(s.validate(old.(T)), s.validate(obj.(T)))...)
 }
-
-func (strategy[T]) WarningsOnCreate(context.Context, runtime.Object) []string { return nil }
-func (strategy[T]) WarningsOnUpdate(context.Context, runtime.Object, runtime.Object) []string {
-	return nil
-}
-func (strategy[T]) Canonicalize(runtime.Object)                   {}
-func (strategy[T]) AllowCreateOnUpdate(context.Context) bool      { return false }
-func (strategy[T]) AllowUnconditionalUpdate(context.Context) bool { return false }
 
 func (s strategy[T]) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
 	columns := slices.Concat([]metav1.TableColumnDefinition{printing.NameColumn}, s.columns, []metav1.TableColumnDefinition{printing.AgeColumn})

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apiserver/pkg/registry/rest"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/recordstore"
 	"github.com/altairalabs/omnia-sandboxes/registry/registrytest"
 )
 
@@ -33,7 +34,7 @@ func TestSessions_OnlyTheServerWritesThem_UpToTheNamespacesLimit(t *testing.T) {
 	}
 	require.ErrorContains(t, create(person), "only the server can write connectionsessions")
 	for err == nil && count < 200 {
-		err = create(sessions.own(person))
+		err = create(recordstore.ByServer(person, sessions.REST))
 	}
 	require.ErrorContains(t, err, "may use at most 32 MiB in total")
 	assert.Greater(t, count, 64)
@@ -46,5 +47,5 @@ func TestSessions_OnlyTheServerWritesThem_UpToTheNamespacesLimit(t *testing.T) {
 		return err
 	}
 	require.ErrorContains(t, replace(person), "only the server can write")
-	require.NoError(t, replace(sessions.own(person)), "one that is no larger replaces another")
+	require.NoError(t, replace(recordstore.ByServer(person, sessions.REST)), "one that is no larger replaces another")
 }

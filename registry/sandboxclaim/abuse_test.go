@@ -19,13 +19,12 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
 )
 
 // waitingClaims is how many claims of my-agent this replica knows of that wait for a sandbox.
-func (w *world) waitingClaims() int {
-	w.Waiters.backlog.mu.Lock()
-	defer w.Waiters.backlog.mu.Unlock()
-	return w.Waiters.backlog.waiting[types.NamespacedName{Namespace: namespace, Name: "my-agent"}].Len()
+func waitingClaims(w *world) int {
+	return w.writes.Waiters.Backlog.Len(namespace, "my-agent")
 }
 
 func TestAcquire_TooManyClaimsWait_IsRefusedUntilOneGetsASandbox(t *testing.T) {
@@ -37,7 +36,7 @@ func TestAcquire_TooManyClaimsWait_IsRefusedUntilOneGetsASandbox(t *testing.T) {
 		_, err := w.acquire(w.agent(), anyClaim, acquireOf(fmt.Sprintf("s%d", i), "shell/default", 0))
 		require.NoError(t, err)
 	}
-	full := func() bool { return w.waitingClaims() == most }
+	full := func() bool { return waitingClaims(w) == most }
 	require.Eventually(t, full, patience, time.Millisecond)
 
 	_, err := w.acquire(w.agent(), anyClaim, acquireOf("more", "shell/default", 0))
@@ -61,16 +60,16 @@ func TestBacklog_FollowsEachClaim(t *testing.T) {
 	w := newWorld(t, 10)
 	name := ClaimName("my-agent", "s", "shell/default")
 	for what, ends := range map[string]func(){
-		"it is deleted":     func() { require.NoError(t, w.writes.delete(w.agent(), w.get(name))) },
+		"it is deleted":     func() { require.NoError(t, w.writes.Delete(w.agent(), w.get(name))) },
 		"it fails":          func() { w.becomes(name, sandbox.PhaseFailed, v1alpha1.ReasonClassNotFound, "") },
 		"it gets a sandbox": func() { w.set(name, func(s *sandbox.SandboxClaimStatus) { s.SandboxName = "a-sandbox" }) },
 	} {
 		w.hold("s", "shell/default")
-		require.Eventually(t, func() bool { return w.waitingClaims() == 1 }, patience, time.Millisecond, what)
+		require.Eventually(t, func() bool { return waitingClaims(w) == 1 }, patience, time.Millisecond, what)
 		ends()
-		require.Eventually(t, func() bool { return w.waitingClaims() == 0 }, patience, time.Millisecond, what)
-		if claim, err := w.writes.get(w.agent(), name); err == nil {
-			require.NoError(t, w.writes.delete(w.agent(), claim))
+		require.Eventually(t, func() bool { return waitingClaims(w) == 0 }, patience, time.Millisecond, what)
+		if claim, err := w.writes.Get(w.agent(), name); err == nil {
+			require.NoError(t, w.writes.Delete(w.agent(), claim))
 		}
 	}
 }
@@ -83,7 +82,7 @@ func TestAcquireWithoutWaiting_NobodyAsksAgain_TheLeaseRunsOut(t *testing.T) {
 	require.NoError(t, err)
 	claim := w.get(name)
 	require.NotNil(t, claim.Status.Wait)
-	due, after := lifecycle.Withdraw(versionedClaim(claim), w.clock.Now(), w.clock.Now())
+	due, after := lifecycle.Withdraw(claims.Versioned(claim), w.clock.Now(), w.clock.Now())
 	assert.False(t, due)
 	assert.Equal(t, 2*time.Minute, after)
 
@@ -96,7 +95,8 @@ func TestAcquireWithoutWaiting_NobodyAsksAgain_TheLeaseRunsOut(t *testing.T) {
 func TestClaimByHand_NeedsTheRightToActForItsRuntime(t *testing.T) {
 	w := newWorld(t, 10)
 	create := func(as context.Context, name string) error {
-		_, err := w.Claims.Create(asClaims(as), claimOf(name), rest.ValidateAllObjectFunc, &metav1.CreateOptions{})
+		_, err := w.Claims.Create(claims.WithoutSubresource(as), claimOf(name), rest.ValidateAllObjectFunc,
+			&metav1.CreateOptions{})
 		return err
 	}
 	err := create(w.as("stranger"), "a")
@@ -118,14 +118,14 @@ func TestRuntimeMadeAnew_DoesNotGetItsPredecessorsSandboxes(t *testing.T) {
 	w.runtimes["my-agent"] = anew
 
 	_, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))
-	assert.True(t, isStillBeingDeleted(err), "%v", err)
+	refused{500, "ServerTimeout", "being deleted"}.require(t, err)
 	_, err = w.acquire(w.agent(), name, acquireOf("s", "shell/default", 0))
 	assert.True(t, v1alpha1.IsSandboxEnded(err), "%v", err)
 	_, err = w.touch(w.agent(), name, "")
 	requireStatus(t, err, http.StatusConflict, metav1.StatusReasonConflict)
 	assert.Contains(t, err.Error(), "an earlier AgentRuntime of this name")
 
-	require.NoError(t, w.writes.delete(w.agent(), w.get(name)))
+	require.NoError(t, w.writes.Delete(w.agent(), w.get(name)))
 	got, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))
 	require.NoError(t, err)
 	assert.True(t, got.Created)
@@ -145,7 +145,7 @@ func TestActionThatDeletesAClaim_AsksAdmission(t *testing.T) {
 	w := newWorld(t, 10)
 	name := ClaimName("my-agent", "s", "shell/default")
 	w.hold("s", "shell/default")
-	w.writes.admission = refusesDeletes{admission.NewHandler(admission.Delete)}
+	w.writes.Admission = refusesDeletes{admission.NewHandler(admission.Delete)}
 	_, err := w.release(w.agent(), name, sandbox.SandboxReleaseSpec{})
 	require.ErrorContains(t, err, "kept for an audit")
 	w.becomes(name, sandbox.PhaseFailed, v1alpha1.ReasonClassNotFound, "")
@@ -158,11 +158,11 @@ func TestAcquiresOfOneNamespace_LeavePlacesToWaitForOthers(t *testing.T) {
 	w := newWorld(t, 4)
 	key := func(in string) types.NamespacedName { return types.NamespacedName{Namespace: in, Name: "a"} }
 	for range 2 {
-		require.NotNil(t, w.Waiters.join(key("greedy")))
+		require.NotNil(t, w.writes.Waiters.Join(key("greedy")))
 	}
-	require.Nil(t, w.Waiters.join(key("greedy")))
-	other := w.Waiters.join(key("other"))
+	require.Nil(t, w.writes.Waiters.Join(key("greedy")))
+	other := w.writes.Waiters.Join(key("other"))
 	require.NotNil(t, other)
-	w.Waiters.leave(other)
-	require.NotNil(t, w.Waiters.join(key("other")))
+	w.writes.Waiters.Leave(other)
+	require.NotNil(t, w.writes.Waiters.Join(key("other")))
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
 )
 
 const anyClaim = v1alpha1.AnyClaim
@@ -136,11 +137,12 @@ func TestAcquireHoldsALease(t *testing.T) {
 // finalizers sets a claim's finalizers, as a person might.
 func (w *world) finalizers(name string, finalizers ...string) {
 	w.t.Helper()
-	_, _, err := w.Claims.Update(asClaims(w.as("admin")), name, rest.DefaultUpdatedObjectInfo(nil, func(_ context.Context, _, old runtime.Object) (runtime.Object, error) {
-		claim := old.DeepCopyObject().(*sandbox.SandboxClaim)
-		claim.Finalizers = finalizers
-		return claim, nil
-	}), nil, rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{})
+	_, _, err := w.Claims.Update(claims.WithoutSubresource(w.as("admin")), name,
+		rest.DefaultUpdatedObjectInfo(nil, func(_ context.Context, _, old runtime.Object) (runtime.Object, error) {
+			claim := old.DeepCopyObject().(*sandbox.SandboxClaim)
+			claim.Finalizers = finalizers
+			return claim, nil
+		}), nil, rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{})
 	require.NoError(w.t, err)
 }
 
@@ -261,7 +263,7 @@ func TestAcquireDryRun(t *testing.T) {
 	obj, err := w.Acquire.Create(w.agent(), anyClaim, acquireOf("s", "shell/default", 25), nil, &metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
 	require.NoError(t, err)
 	assert.True(t, obj.(*sandbox.SandboxAcquire).Status.Created)
-	_, err = w.writes.get(w.agent(), ClaimName("my-agent", "s", "shell/default"))
+	_, err = w.writes.Get(w.agent(), ClaimName("my-agent", "s", "shell/default"))
 	assert.True(t, apierrors.IsNotFound(err))
 }
 

@@ -43,7 +43,7 @@ func TestTouch(t *testing.T) {
 	require.NoError(t, err)
 	assert.True(t, w.get(name).Status.LastUsedAt.Time.Equal(w.clock.Now()))
 
-	_, err = w.writes.updateStatus(w.agent(), w.get(name), func(c *sandbox.SandboxClaim) (bool, error) {
+	_, err = w.writes.UpdateStatus(w.agent(), w.get(name), func(c *sandbox.SandboxClaim) (bool, error) {
 		c.Status.ReleaseAt = &metav1.MicroTime{Time: w.clock.Now().Add(time.Minute)}
 		return true, nil
 	})
@@ -130,7 +130,11 @@ func TestClaimByHand(t *testing.T) {
 			AgentRuntimeRef: &sandbox.AgentRuntimeReference{Name: "my-agent"}, ClassRef: sandbox.ClassReference{Name: "c", Kind: sandbox.SandboxClassKind}, SessionID: "s"}}
 	}
 	forged := good("forged")
-	forged.Status = sandbox.SandboxClaimStatus{Phase: sandbox.PhaseBound, Replaces: "x", Conditions: []metav1.Condition{provenance(1, metav1.Now())}}
+	forged.Status = sandbox.SandboxClaimStatus{Phase: sandbox.PhaseBound, Replaces: "x",
+		Conditions: []metav1.Condition{{
+			Type: v1alpha1.ConditionProvenanceVerified, Status: metav1.ConditionTrue,
+			Reason: v1alpha1.ReasonWrittenByOperator, LastTransitionTime: metav1.Now(),
+		}}}
 	created, err := w.byHand(forged)
 	require.NoError(t, err)
 	assert.False(t, v1alpha1.WrittenByAcquire(created.Status.Conditions))
@@ -150,7 +154,7 @@ func TestStatusUpdateKeepsWhatIsWrittenOnce(t *testing.T) {
 	w.hold("s", "shell/default")
 	name := ClaimName("my-agent", "s", "shell/default")
 	before := w.get(name)
-	after, err := w.writes.updateStatus(w.agent(), before, func(c *sandbox.SandboxClaim) (bool, error) {
+	after, err := w.writes.UpdateStatus(w.agent(), before, func(c *sandbox.SandboxClaim) (bool, error) {
 		c.Spec.SessionID, c.Labels, c.OwnerReferences = "x", nil, nil
 		c.Status.QueuedAt, c.Status.Replaces, c.Status.Conditions = nil, "x", nil
 		c.Status.Phase = sandbox.PhasePending

@@ -11,11 +11,12 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
 // pending gives a claim whose Sandbox, box, is starting.
-func (w *world) pending() *sandbox.SandboxClaim {
+func pending(w *world) *sandbox.SandboxClaim {
 	w.t.Helper()
 	got, err := w.acquire(w.agent(), v1alpha1.AnyClaim, acquireOf("s", "shell/default", 0))
 	require.NoError(w.t, err)
@@ -27,7 +28,8 @@ func (w *world) pending() *sandbox.SandboxClaim {
 		spec.ClaimRef = &sandbox.ClaimReference{Kind: v1alpha1.SandboxClaimKind, Name: name, UID: claim.UID}
 	})
 	require.Eventually(w.t, func() bool {
-		_, err := w.Claims.Get(asClaims(w.agent()), name, &metav1.GetOptions{ResourceVersion: txn.FromCache})
+		_, err := w.Claims.Get(claims.WithoutSubresource(w.agent()), name,
+			&metav1.GetOptions{ResourceVersion: txn.FromCache})
 		return err == nil
 	}, patience, time.Millisecond)
 	return claim
@@ -35,7 +37,7 @@ func (w *world) pending() *sandbox.SandboxClaim {
 
 func TestSandbox_GetsReady_ItsClaimIsBoundInTheSameWrite(t *testing.T) {
 	w := newWorld(t, 100)
-	name := w.pending().Name
+	name := pending(w).Name
 	box, claim := w.getsReady("box"), w.get(name)
 	assert.Equal(t, sandbox.PhaseBound, claim.Status.Phase)
 	assert.Equal(t, map[string]string{"mcp": "box:8080"}, claim.Status.Addresses)
@@ -52,7 +54,7 @@ func TestSandbox_GetsReady_WhileItsClaimChanges(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, 100)
-			claim := w.pending()
+			claim := pending(w)
 			var changed *sandbox.SandboxClaim
 			w.boxes.Status.BindClaim = func(ctx context.Context, ready *v1alpha1.Sandbox) error {
 				afterRead := func() { changed = w.set(claim.Name, tt.change) }

@@ -16,6 +16,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
 	"github.com/altairalabs/omnia-sandboxes/registry/records"
 )
 
@@ -27,41 +28,33 @@ func (w *world) newBuilds(maxCount int) *records.Builds {
 	return builds
 }
 
-// withBuilds has a class with snapshots.
-func withBuilds(t *testing.T) *world {
-	w := newPermissiveWorld(t)
-	w.StartBuild.classes = w.Acquire.classes
-	w.Upload.classes = w.Acquire.classes
-	return w
-}
-
 func buildID(number int) string { return fmt.Sprintf("00000000-0000-0000-0000-%012d", number) }
 
-func (w *world) startBuild(ctx context.Context, id string, spec sandbox.BuildStartSpec) error {
+func startBuild(w *world, ctx context.Context, id string, spec sandbox.BuildStartSpec) error {
 	spec.AgentRuntime = "my-agent"
 	_, err := w.StartBuild.Create(ctx, id, &sandbox.BuildStart{Spec: spec}, nil, &metav1.CreateOptions{})
 	return err
 }
 
 func TestStartBuild_TakesOneRecipe_AlsoFromASecondRequest(t *testing.T) {
-	w := withBuilds(t)
+	w := newPermissiveWorld(t)
 	id, recipe := buildID(1), sandbox.BuildStartSpec{Recipe: &sandbox.BuildRecipe{Image: "app"}}
 
-	require.NoError(t, w.startBuild(w.agent(), id, sandbox.BuildStartSpec{Names: []string{"name"}}))
-	require.NoError(t, w.startBuild(w.agent(), id, recipe))
-	require.NoError(t, w.startBuild(w.agent(), id, recipe))
+	require.NoError(t, startBuild(w, w.agent(), id, sandbox.BuildStartSpec{Names: []string{"name"}}))
+	require.NoError(t, startBuild(w, w.agent(), id, recipe))
+	require.NoError(t, startBuild(w, w.agent(), id, recipe))
 
-	build, err := w.StartBuild.builds.Find(w.agent(), id)
+	build, err := w.config.Builds.Find(w.agent(), id)
 	require.NoError(t, err)
 	assert.Equal(t, []string{"name"}, build.Spec.Names)
 	assert.Equal(t, "app", build.Spec.Recipe.Image)
 	assert.Nil(t, build.Status.ExpiresAt)
-	err = w.startBuild(w.agent(), id, sandbox.BuildStartSpec{Recipe: &sandbox.BuildRecipe{}})
+	err = startBuild(w, w.agent(), id, sandbox.BuildStartSpec{Recipe: &sandbox.BuildRecipe{}})
 	refused{409, "DeclarationMismatch", "choose a new UUID"}.require(t, err)
 }
 
 func TestStartBuild_Refusals(t *testing.T) {
-	w := withBuilds(t)
+	w := newPermissiveWorld(t)
 	step := func(step sandbox.BuildStep) *sandbox.BuildRecipe {
 		return &sandbox.BuildRecipe{Steps: []sandbox.BuildStep{step}}
 	}
@@ -77,33 +70,35 @@ func TestStartBuild_Refusals(t *testing.T) {
 		"spec.dockerfile.files: Required":  {Dockerfile: &sandbox.Dockerfile{Text: "FROM a\nCOPY b c"}},
 		"spec.dockerfile.steps: Too many":  {Dockerfile: &sandbox.Dockerfile{Text: "FROM a" + strings.Repeat("\nRUN b", 501)}},
 	} {
-		err := w.startBuild(w.agent(), buildID(1), spec)
+		err := startBuild(w, w.agent(), buildID(1), spec)
 		assert.True(t, apierrors.IsInvalid(err), want)
 		assert.ErrorContains(t, err, want)
 	}
-	assert.ErrorContains(t, w.startBuild(w.agent(), "mine", sandbox.BuildStartSpec{}), "UUID")
-	assert.True(t, apierrors.IsForbidden(w.startBuild(w.as("stranger"), buildID(1), sandbox.BuildStartSpec{})))
+	assert.ErrorContains(t, startBuild(w, w.agent(), "mine", sandbox.BuildStartSpec{}), "UUID")
+	assert.True(t, apierrors.IsForbidden(startBuild(w, w.as("stranger"), buildID(1), sandbox.BuildStartSpec{})))
 
 	for number := range maxSnapshots {
-		require.NoError(t, w.startBuild(w.agent(), buildID(number), sandbox.BuildStartSpec{}))
+		require.NoError(t, startBuild(w, w.agent(), buildID(number), sandbox.BuildStartSpec{}))
 	}
-	refused{403, "MaxSnapshots", "unfinished builds"}.require(t, w.startBuild(w.agent(), buildID(9), sandbox.BuildStartSpec{}))
+	refused{403, "MaxSnapshots", "unfinished builds"}.require(t,
+		startBuild(w, w.agent(), buildID(9), sandbox.BuildStartSpec{}))
 }
 
 // largeBuild takes 6 MiB of memory, as about four of the largest requests do.
 var largeBuild = sandbox.BuildStartSpec{Recipe: &sandbox.BuildRecipe{Start: make([]string, 6<<16)}}
 
 func TestStartBuild_LargeRecipes_ArePaced_AndFillTheBudget(t *testing.T) {
-	w := withBuilds(t)
+	w := newPermissiveWorld(t)
 	builds := w.newBuilds(1000)
-	w.StartBuild.builds = builds
+	w.config.Builds = builds
+	w.reconfigure()
 	start := func(number int, spec sandbox.BuildStartSpec) error {
 		w.clock.Step(time.Hour)
-		return w.startBuild(w.agent(), buildID(number), spec)
+		return startBuild(w, w.agent(), buildID(number), spec)
 	}
-	require.NoError(t, w.startBuild(w.agent(), buildID(0), largeBuild))
-	require.NoError(t, w.startBuild(w.agent(), buildID(1), largeBuild))
-	assert.True(t, apierrors.IsTooManyRequests(w.startBuild(w.agent(), buildID(2), largeBuild)))
+	require.NoError(t, startBuild(w, w.agent(), buildID(0), largeBuild))
+	require.NoError(t, startBuild(w, w.agent(), buildID(1), largeBuild))
+	assert.True(t, apierrors.IsTooManyRequests(startBuild(w, w.agent(), buildID(2), largeBuild)))
 	for number := 2; number < 5; number++ {
 		require.NoError(t, start(number, largeBuild))
 	}
@@ -128,7 +123,7 @@ func TestStartBuild_LargeRecipes_ArePaced_AndFillTheBudget(t *testing.T) {
 	}
 }
 
-func (w *world) connectUpload(ctx context.Context, path string) error {
+func connectUpload(w *world, ctx context.Context, path string) error {
 	_, err := w.Upload.Connect(ctx, anyClaim, &sandbox.SandboxProxyOptions{Path: path}, nil)
 	return err
 }
@@ -136,12 +131,12 @@ func (w *world) connectUpload(ctx context.Context, path string) error {
 func TestBuilds_NeedAClassWithSnapshots(t *testing.T) {
 	w := newWorld(t, 10)
 	unavailable := refused{422, "SnapshotsUnavailable", "init --snapshots"}
-	unavailable.require(t, w.startBuild(w.agent(), buildID(1), sandbox.BuildStartSpec{}))
-	unavailable.require(t, w.connectUpload(w.agent(), "/my-agent/"+strings.Repeat("a", 64)))
+	unavailable.require(t, startBuild(w, w.agent(), buildID(1), sandbox.BuildStartSpec{}))
+	unavailable.require(t, connectUpload(w, w.agent(), "/my-agent/"+strings.Repeat("a", 64)))
 }
 
 func TestUploadToken_OpensOnlyItsOwnUpload(t *testing.T) {
-	w := withBuilds(t)
+	w := newPermissiveWorld(t)
 	hash := strings.Repeat("a", 64)
 	with := func(grant callertoken.Grant) context.Context {
 		ctx := access.ByGateway(w.agent())
@@ -150,13 +145,14 @@ func TestUploadToken_OpensOnlyItsOwnUpload(t *testing.T) {
 	}
 	grant := callertoken.UploadGrant(namespace, "my-agent", hash, began)
 
-	require.NoError(t, w.connectUpload(with(grant), "/my-agent/"+hash))
+	require.NoError(t, connectUpload(w, with(grant), "/my-agent/"+hash))
 
-	assert.Equal(t, errBeyondGrant, w.connectUpload(with(grant), "/my-agent/"+strings.Repeat("b", 64)))
-	assert.ErrorContains(t, w.connectUpload(with(grant), "/other/"+hash), "only for AgentRuntime")
-	assert.Equal(t, errBeyondGrant, w.startBuild(with(grant), buildID(1), sandbox.BuildStartSpec{}))
+	assert.Equal(t, callers.ErrBeyondGrant, connectUpload(w, with(grant), "/my-agent/"+strings.Repeat("b", 64)))
+	assert.ErrorContains(t, connectUpload(w, with(grant), "/other/"+hash), "only for AgentRuntime")
+	assert.Equal(t, callers.ErrBeyondGrant, startBuild(w, with(grant), buildID(1), sandbox.BuildStartSpec{}))
 	_, err := w.acquire(with(grant), anyClaim, &sandbox.SandboxAcquire{Spec: sandbox.SandboxAcquireSpec{AgentRuntime: "my-agent"}})
-	assert.Equal(t, errBeyondGrant, err)
+	assert.Equal(t, callers.ErrBeyondGrant, err)
 	assert.True(t, grant.Expired(began.Add(time.Hour)))
-	assert.Equal(t, errBeyondGrant, w.connectUpload(with(callertoken.Grant{Claim: shellClaim}), "/my-agent/"+hash))
+	assert.Equal(t, callers.ErrBeyondGrant,
+		connectUpload(w, with(callertoken.Grant{Claim: shellClaim}), "/my-agent/"+hash))
 }

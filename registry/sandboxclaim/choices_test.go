@@ -16,6 +16,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
@@ -58,15 +59,17 @@ func (w *world) labelNamespace(labels map[string]string) {
 	namespaces := cache.NewIndexer(cache.MetaNamespaceKeyFunc, cache.Indexers{})
 	meta := metav1.ObjectMeta{Name: request.NamespaceValue(w.agent()), Labels: labels}
 	require.NoError(w.t, namespaces.Add(&corev1.Namespace{ObjectMeta: meta}))
-	w.Acquire.namespaces = corev1listers.NewNamespaceLister(namespaces)
+	w.config.Namespaces = corev1listers.NewNamespaceLister(namespaces)
+	w.reconfigure()
 }
 
 func TestAcquire_FullRoot_NeedsTheNamespacesLabel(t *testing.T) {
 	w := newWorld(t, 10)
-	w.Acquire.classes = func(context.Context, string, v1alpha1.ClassReference, string) (*v1alpha1.SandboxClassSpec,
+	w.config.Classes = func(context.Context, string, v1alpha1.ClassReference, string) (*v1alpha1.SandboxClassSpec,
 		[]txn.Condition, error) {
 		return &v1alpha1.SandboxClassSpec{Image: image, FullRoot: true}, nil, nil
 	}
+	w.reconfigure()
 	w.labelNamespace(nil)
 	_, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))
 	refused{403, "FullRootNotAllowed", "lacks the label sandbox.omnia/full-root=allowed"}.require(t, err)
@@ -92,7 +95,8 @@ func TestKeepWaiting_PostponesTheExpiry_UpToItsLimit(t *testing.T) {
 			created := w.clock.Now()
 			w.set(shellClaim, func(s *sandbox.SandboxClaimStatus) { s.LastUsedAt = &metav1.MicroTime{Time: created} })
 			for {
-				if expiry, _ := lifecycle.Expire(versionedClaim(w.get(shellClaim)), nil, w.clock.Now()); expiry.Due() {
+				if expiry, _ := lifecycle.Expire(claims.Versioned(w.get(shellClaim)), nil,
+					w.clock.Now()); expiry.Due() {
 					break
 				}
 				require.Less(t, w.clock.Since(created), 24*time.Hour)
@@ -116,7 +120,7 @@ func TestKeepWaiting_ABrokenConnection_KeepsThePositionInTheQueue(t *testing.T) 
 	_, err := w.result(out)
 	require.Error(t, err)
 
-	claim := versionedClaim(w.get(shellClaim))
+	claim := claims.Versioned(w.get(shellClaim))
 	seen := w.clock.Now()
 	due, _ := lifecycle.Withdraw(claim, seen, seen.Add(25*time.Second+time.Minute))
 	assert.False(t, due)

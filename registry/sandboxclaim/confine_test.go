@@ -17,6 +17,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
 )
 
 // withGrants has a Bound claim, and returns the contexts of requests with its token, a link and a renewal token.
@@ -24,7 +25,9 @@ func withGrants(t *testing.T) (*world, map[string]context.Context) {
 	w := newWorld(t, 10)
 	w.hold("s", "shell/default")
 	claim := w.becomes(shellClaim, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
-	token := callertoken.GrantFor(namespace, "my-agent", infoOf(versionedClaim(claim), nil))
+	token := callertoken.GrantFor(namespace, "my-agent", &v1alpha1.SandboxInfo{
+		ClaimName: claim.Name, ClaimUID: claim.UID, SessionID: "s", Handle: "shell/default",
+	})
 	link := token.Link(v1alpha1.PreviewLinkRequest{Port: 80}, began)
 	renewal := token
 	renewal.Renewal = true
@@ -52,7 +55,7 @@ func TestGrant_MaySetOnlyTheListedFieldsOfAnAcquire(t *testing.T) {
 			case field == "AgentRuntime" && kind != "renewal":
 				assert.ErrorContains(t, err, "only for AgentRuntime agents/my-agent", kind)
 			default:
-				assert.Equal(t, errBeyondGrant, err, "%s with %s", kind, field)
+				assert.Equal(t, callers.ErrBeyondGrant, err, "%s with %s", kind, field)
 			}
 		}
 	}
@@ -70,7 +73,7 @@ func TestGrant_MaySetOnlyTheListedFieldsOfATouch(t *testing.T) {
 	admit := func(context.Context, runtime.Object) error { return errAdmitted }
 	for kind, ctx := range contexts {
 		for field, spec := range withEachField(sandbox.SandboxTouchSpec{}) {
-			var want error = errBeyondGrant
+			var want error = callers.ErrBeyondGrant
 			if slices.Contains(allowed[kind], field) {
 				want = errAdmitted
 			}
@@ -78,7 +81,7 @@ func TestGrant_MaySetOnlyTheListedFieldsOfATouch(t *testing.T) {
 			assert.Equal(t, want, err, "%s with %s", kind, field)
 		}
 		_, err := w.touch(ctx, "another", "")
-		assert.Equal(t, errBeyondGrant, err, kind)
+		assert.Equal(t, callers.ErrBeyondGrant, err, kind)
 	}
 }
 
@@ -92,7 +95,7 @@ func TestGrant_ATouchCancelsNoRelease_AndReachesNoLaterClaim(t *testing.T) {
 
 		access.CallerOf(ctx).Grant.UID = "of an earlier claim"
 		_, err = w.touch(ctx, shellClaim, w.get(shellClaim).UID)
-		assert.Equal(t, anotherClaim(shellClaim), err, kind)
+		refused{409, "Conflict", "its UID differs"}.require(t, err)
 	}
 }
 
@@ -102,7 +105,7 @@ func TestGrant_IsRefusedForEveryOtherKind(t *testing.T) {
 	require.Contains(t, kinds, "SandboxRelease")
 	for kind, of := range kinds {
 		body := reflect.New(of).Interface().(runtime.Object)
-		allowed := grantAllows(access.CallerOf(contexts["token"]).Grant, shellClaim, body)
+		allowed := callers.GrantAllows(access.CallerOf(contexts["token"]).Grant, shellClaim, body)
 		assert.Equal(t, kind == "SandboxTouch", allowed, "an empty %s", kind)
 	}
 }

@@ -35,10 +35,12 @@ func connection(_ context.Context, name, version string) (*v1alpha1.Connection, 
 
 // binds binds Connections to the roles 0, which is required, and 1, and acquires.
 func (w *world) binds(names ...string) (*sandbox.SandboxAcquireStatus, error) {
-	w.Acquire.connections = connection
-	w.Acquire.classes = func(context.Context, string, v1alpha1.ClassReference, string) (*v1alpha1.SandboxClassSpec, []txn.Condition, error) {
+	w.config.Connections = connection
+	w.config.Classes = func(context.Context, string, v1alpha1.ClassReference, string) (*v1alpha1.SandboxClassSpec,
+		[]txn.Condition, error) {
 		return &v1alpha1.SandboxClassSpec{Connections: []v1alpha1.ClassConnection{{Role: "0", Required: true}, {Role: "1"}}, Env: []v1alpha1.EnvVar{{Name: "reserved"}}}, nil, nil
 	}
+	w.reconfigure()
 	spec := w.runtimes["my-agent"].Spec.Sandbox
 	spec.Connections = nil
 	for role, name := range names {
@@ -76,7 +78,9 @@ func TestAcquire_ABindingWhoseRoleTheClassLacks_IsAWarning(t *testing.T) {
 	got, err := w.binds("a", "a", "index")
 	require.NoError(t, err)
 	claim := w.get(got.ClaimName)
-	assert.Equal(t, v1alpha1.ConditionConnectionsIgnored, warnings(claim))
+	table, err := w.Claims.ConvertToTable(t.Context(), claim, nil)
+	require.NoError(t, err)
+	assert.Contains(t, table.Rows[0].Cells, v1alpha1.ConditionConnectionsIgnored)
 	assert.Contains(t, v1alpha1.Warnings(claim.Status.Conditions)[0].Message, `cannot use Connection "index" (role "2"), because its class does not offer`)
 }
 
@@ -85,11 +89,10 @@ func TestAcquire_APerUserConnection_IsBoundToTheVerifiedUser(t *testing.T) {
 	w.allowed["acquire agentruntimes"] = true
 	w.registry.Spec.Sandboxes[0].ClassRef.Name = "browser-enrol"
 	w.registry.Spec.Sandboxes[0].Connections = []omniav1alpha1.ConnectionBinding{{Role: "site", Connection: "own"}}
-	w.Acquire.classes = w.Enrol.classes
-	w.Acquire.connections = w.Enrol.connections
-	w.Acquire.sessions = func(context.Context, string, string) (*v1alpha1.ConnectionSession, []txn.Condition, error) {
+	w.config.Sessions = func(context.Context, string, string) (*v1alpha1.ConnectionSession, []txn.Condition, error) {
 		return nil, nil, nil
 	}
+	w.reconfigure()
 
 	_, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))
 	require.Equal(t, v1alpha1.StatusReasonUserNotVerified, apierrors.ReasonForError(err), "%v", err)

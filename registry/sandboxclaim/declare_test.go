@@ -23,7 +23,7 @@ func TestDeclare_AProject_IsWrittenForTheTokensUser(t *testing.T) {
 	got, err := w.acquire(ctx, anyClaim, declaring("s", "project a", 0))
 	require.NoError(t, err)
 	assert.Equal(t, ptr.To(projectA), got.Mount)
-	assert.Equal(t, "ann", audit.AuditContextFrom(ctx).GetEventAnnotations()[auditDeclaredBy])
+	assert.Equal(t, "ann", audit.AuditContextFrom(ctx).GetEventAnnotations()["sandbox.omnia/declared-by"])
 	claim, record := w.get(shellClaim), w.record(shellClaim)
 	assert.Equal(t, "ann", claim.Spec.DeclaredBy)
 	assert.Equal(t, sandbox.WorkspaceDirectorySpec{
@@ -53,9 +53,9 @@ func TestDeclare_Refused_ChangesNothing(t *testing.T) {
 			refused{403, "DelegationRefused", "(wrole) is less than owner: ask the owner of Workspace team"}},
 		"a user who is a path": {func(*world) {}, "../bob", "project a", refused{403, "DelegationRefused", "(sub) cannot be used as a directory name"}},
 		"another Workspace":    {func(w *world) { w.workspace.Name = "other" }, "ann", "session", refused{403, "DelegationRefused", "get one for Workspace other"}},
-		"an issuer that is away": {func(w *world) { w.Acquire.workspaces.Users = delegation.New("omnia", "http://127.0.0.1:0", w.clock) }, "ann", "project a",
+		"an issuer that is away": {func(w *world) { w.config.Workspaces.Users = delegation.New("omnia", "http://127.0.0.1:0", w.clock) }, "ann", "project a",
 			refused{503, "ServiceUnavailable", "try again; if it lasts, check --delegation-jwks"}},
-		"no issuer": {func(w *world) { w.Acquire.workspaces.Users = delegation.New("", "", w.clock) }, "ann", "project a",
+		"no issuer": {func(w *world) { w.config.Workspaces.Users = delegation.New("", "", w.clock) }, "ann", "project a",
 			refused{403, "DelegationRefused", "my-agent-facade is a ServiceAccount"}},
 		"another user's claim": {mounted, "bob", "project a",
 			refused{409, "DeclarationMismatch", "mounts project a (arena/workspaces/a/ann), not project a (arena/workspaces/a/bob)"}},
@@ -72,8 +72,9 @@ func TestDeclare_Refused_ChangesNothing(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, 10)
 			tt.before(w)
+			w.reconfigure()
 			stored := func() []any {
-				claim, err := w.writes.get(w.agent(), shellClaim)
+				claim, err := w.writes.Get(w.agent(), shellClaim)
 				return []any{claim, err, w.record(shellClaim)}
 			}
 			before := stored()

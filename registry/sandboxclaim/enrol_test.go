@@ -22,19 +22,21 @@ import (
 // enrolWorld has the Connections shared, own (which is perUser) and tracker, and the classes browser-enrol and shell.
 func enrolWorld(t *testing.T) *world {
 	w := newWorld(t, 10)
-	w.allowed["enrol connections"], w.allowed["create sandboxclaims/proxy"], w.Enrol.defaultClass = true, true, "browser-enrol"
-	w.Enrol.connections = func(_ context.Context, name, _ string) (*v1alpha1.Connection, []txn.Condition, error) {
+	w.allowed["enrol connections"], w.allowed["create sandboxclaims/proxy"], w.config.EnrolmentClass = true, true, "browser-enrol"
+	w.config.Connections = func(_ context.Context, name, _ string) (*v1alpha1.Connection, []txn.Condition, error) {
 		c := &v1alpha1.Connection{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name, UID: "uid"}, Spec: v1alpha1.ConnectionSpec{PerUser: name == "own"}}
 		if name != "tracker" {
 			c.Spec.BrowserSession = &v1alpha1.BrowserSession{}
 		}
 		return map[bool]*v1alpha1.Connection{true: c}[name != "missing"], nil, nil
 	}
-	w.Enrol.classes = func(_ context.Context, _ string, ref v1alpha1.ClassReference, _ string) (*v1alpha1.SandboxClassSpec, []txn.Condition, error) {
+	w.config.Classes = func(_ context.Context, _ string, ref v1alpha1.ClassReference,
+		_ string) (*v1alpha1.SandboxClassSpec, []txn.Condition, error) {
 		return map[string]*v1alpha1.SandboxClassSpec{"shell": {}, "browser-enrol": {
 			View: &v1alpha1.View{}, Enrolment: &v1alpha1.ClassEnrolment{}, Connections: []v1alpha1.ClassConnection{{Role: "site", Session: &v1alpha1.ClassSession{}}},
 		}}[ref.Name], nil, nil
 	}
+	w.reconfigure()
 	return w
 }
 
@@ -43,7 +45,8 @@ func (w *world) person(name string) context.Context {
 }
 
 // enrol does not wait, unless the spec says so.
-func (w *world) enrol(ctx context.Context, name string, spec sandbox.SandboxEnrolSpec) (sandbox.SandboxEnrolStatus, error) {
+func enrol(w *world, ctx context.Context, name string,
+	spec sandbox.SandboxEnrolSpec) (sandbox.SandboxEnrolStatus, error) {
 	body := &sandbox.SandboxEnrol{Spec: spec}
 	body.Spec.WaitSeconds = ptr.To(ptr.Deref(spec.WaitSeconds, 0))
 	_, err := w.Enrol.Create(ctx, name, body, nil, &metav1.CreateOptions{})
@@ -72,20 +75,20 @@ func TestEnrol_IsRefused(t *testing.T) {
 		{422, "EnrolmentNotConfigured", "SandboxClass gone"}:    class("gone"),
 		{422, "ClassNotInteractive", "class shell"}:             class("shell"),
 	} {
-		_, err := w.enrol(w.person("ann"), anyClaim, spec)
+		_, err := enrol(w, w.person("ann"), anyClaim, spec)
 		want.require(t, err)
 	}
-	_, err := w.enrol(w.agent(), anyClaim, toOwn)
+	_, err := enrol(w, w.agent(), anyClaim, toOwn)
 	refused{403, "UserNotVerified", "call as the person"}.require(t, err)
-	_, err = w.enrol(w.person("ann"), EnrolmentName("own", delegation.Pseudonym("bob")), toOwn)
+	_, err = enrol(w, w.person("ann"), EnrolmentName("own", delegation.Pseudonym("bob")), toOwn)
 	refused{400, "BadRequest", "is not your enrolment"}.require(t, err)
-	_, err = w.enrol(w.person("ann"), EnrolmentName("own", delegation.Pseudonym("ann")), toOwn)
+	_, err = enrol(w, w.person("ann"), EnrolmentName("own", delegation.Pseudonym("ann")), toOwn)
 	refused{404, "NotFound", "not found"}.require(t, err)
 }
 
 func TestEnrol_ASharedSession_HasOneEnrolmentAtATime(t *testing.T) {
 	w := enrolWorld(t)
-	anns, err := w.enrol(w.person("ann"), anyClaim, toShared)
+	anns, err := enrol(w, w.person("ann"), anyClaim, toShared)
 	require.NoError(t, err)
 	assert.True(t, anns.Created)
 	assert.WithinDuration(t, began.Add(5*time.Minute), anns.ExpiresAt.Time, 0)
@@ -93,19 +96,19 @@ func TestEnrol_ASharedSession_HasOneEnrolmentAtATime(t *testing.T) {
 	assert.Equal(t, &sandbox.RequestedBy{Subject: delegation.Pseudonym("ann")}, claim.Spec.RequestedBy)
 	assert.Equal(t, []sandbox.ConnectionBinding{{Role: "site", Connection: "shared"}}, claim.Spec.Connections)
 	for _, spec := range []sandbox.SandboxEnrolSpec{toShared, cancelShared} {
-		_, err = w.enrol(w.person("bob"), anyClaim, spec)
+		_, err = enrol(w, w.person("bob"), anyClaim, spec)
 		refused{409, "EnrolmentInProgress", delegation.Pseudonym("ann") + " is currently signing in to Connection shared, until 2026-01-02T03:26:05Z"}.require(t, err)
 	}
 
 	w.becomes(claim.Name, sandbox.PhaseCompleted, v1alpha1.ReasonSessionStored, "")
-	again, err := w.enrol(w.person("ann"), anyClaim, toShared)
+	again, err := enrol(w, w.person("ann"), anyClaim, toShared)
 	require.NoError(t, err)
 	assert.Equal(t, sandbox.PhaseCompleted, again.Phase)
-	bobs, err := w.enrol(w.person("bob"), anyClaim, toShared)
+	bobs, err := enrol(w, w.person("bob"), anyClaim, toShared)
 	require.NoError(t, err)
 	assert.True(t, bobs.Created, "one that has ended is in nobody's way")
 	for range 2 {
-		_, err = w.enrol(w.person("bob"), anyClaim, cancelShared)
+		_, err = enrol(w, w.person("bob"), anyClaim, cancelShared)
 		require.NoError(t, err)
 		assert.True(t, w.isGone(claim.Name))
 	}
@@ -113,12 +116,13 @@ func TestEnrol_ASharedSession_HasOneEnrolmentAtATime(t *testing.T) {
 
 func TestEnrol_WaitsUntilItsViewAnswers_WhichOnlyItsPersonSees(t *testing.T) {
 	w := enrolWorld(t)
-	bobs, err := w.enrol(w.person("bob"), anyClaim, toOwn)
+	bobs, err := enrol(w, w.person("bob"), anyClaim, toOwn)
 	require.NoError(t, err)
 	name, answered := EnrolmentName("own", delegation.Pseudonym("ann")), make(chan sandbox.SandboxEnrolStatus)
 	assert.NotEqual(t, name, bobs.ClaimName)
 	go func() {
-		status, err := w.enrol(w.person("ann"), anyClaim, sandbox.SandboxEnrolSpec{Connection: "own", WaitSeconds: ptr.To[int32](25)})
+		status, err := enrol(w, w.person("ann"), anyClaim,
+			sandbox.SandboxEnrolSpec{Connection: "own", WaitSeconds: ptr.To[int32](25)})
 		assert.NoError(t, err)
 		answered <- status
 	}()

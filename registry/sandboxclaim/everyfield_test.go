@@ -15,6 +15,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/convert"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
@@ -93,24 +95,25 @@ func newPermissiveWorld(t *testing.T) *world {
 		Images: []string{"example.com"}, MaxCPU: new(resource.MustParse("4")),
 		MaxMemory: new(resource.MustParse("4Gi")), MaxDisk: new(resource.MustParse("4Gi")),
 	}
-	w.Acquire.classes = func(context.Context, string, v1alpha1.ClassReference, string) (*v1alpha1.SandboxClassSpec,
+	w.config.Classes = func(context.Context, string, v1alpha1.ClassReference, string) (*v1alpha1.SandboxClassSpec,
 		[]txn.Condition, error) {
 		return class, nil, nil
 	}
+	w.reconfigure()
 	return w
 }
 
 // assertSettings checks the settings of the session s: as they are listed, and as a new Sandbox is resolved from them.
-func (w *world) assertSettings(want sandbox.SandboxSettings, when string) {
+func assertSettings(w *world, want sandbox.SandboxSettings, when string) {
 	w.t.Helper()
 	claim := w.get(shellClaim)
-	variables, err := w.Acquire.variables.open(claim)
+	variables, err := claims.NewVariables(w.config.Keys, nil, nil).Open(claim)
 	require.NoError(w.t, err)
 	assert.Equal(w.t, want.Variables, variables, "the variables %s", when)
 	want.Variables = nil
 
-	requested := lifecycle.RequestOf(versionedClaim(claim)).Settings
-	resolved := convert(&requested, v1alpha1.Convert_v1alpha1_SandboxSettings_To_sandbox_SandboxSettings)
+	requested := lifecycle.RequestOf(claims.Versioned(claim)).Settings
+	resolved := convert.With(&requested, v1alpha1.Convert_v1alpha1_SandboxSettings_To_sandbox_SandboxSettings)
 	assert.Equal(w.t, want, *resolved, "the request for a Sandbox %s", when)
 
 	page, err := w.search(w.agent(), sandbox.SandboxSearchSpec{})
@@ -131,7 +134,7 @@ func TestEverySetting_SurvivesAResumeAReplacementAndARetry_AndIsListed(t *testin
 				settings.Image = fieldSamples["Image"].(string)
 				w = withSnapshotOrigin(t, sandbox.SandboxSettings{Image: settings.Image})
 				w.taken("one", settings.Snapshot)
-				require.NoError(t, w.writes.delete(w.agent(), w.get(shellClaim)))
+				require.NoError(t, w.writes.Delete(w.agent(), w.get(shellClaim)))
 			}
 			acquire := func(body *sandbox.SandboxAcquire) *sandbox.SandboxAcquireStatus {
 				t.Helper()
@@ -140,22 +143,22 @@ func TestEverySetting_SurvivesAResumeAReplacementAndARetry_AndIsListed(t *testin
 				return got
 			}
 			require.True(t, acquire(acquireWith("s", settings)).Created)
-			w.assertSettings(settings, "after the create")
+			assertSettings(w, settings, "after the create")
 			require.False(t, acquire(acquireWith("s", settings)).Created, "a caller may repeat the settings")
 
 			w.sleeps(shellClaim)
 			require.Equal(t, v1alpha1.ReasonResuming, acquire(acquireOf("s", "shell/default", 0)).Reason)
-			w.assertSettings(settings, "after a resume")
+			assertSettings(w, settings, "after a resume")
 
 			w.becomes(shellClaim, sandbox.PhaseFailed, v1alpha1.ReasonSandboxNeverReady, "")
 			require.True(t, acquire(acquireOf("s", "shell/default", 0)).Created)
-			w.assertSettings(settings, "after a replacement")
+			assertSettings(w, settings, "after a replacement")
 
 			retry := acquireOf("s", "shell/default", 0)
 			retry.Spec.MustExist = true
 			retry.Spec.Replaces = w.becomes(shellClaim, sandbox.PhaseFailed, v1alpha1.ReasonSandboxNeverReady, "").UID
 			require.True(t, acquire(retry).Created)
-			w.assertSettings(settings, "after a retry")
+			assertSettings(w, settings, "after a retry")
 		})
 	}
 }
@@ -188,7 +191,8 @@ func TestClaimSettings_HoldNoVariables_AndOnlyAcquireWritesThem(t *testing.T) {
 	update := func(settings *sandbox.SandboxSettings) error {
 		claim := w.get(shellClaim).DeepCopy()
 		claim.Spec.Settings = settings
-		_, _, err := w.Claims.Update(asClaims(w.agent()), shellClaim, rest.DefaultUpdatedObjectInfo(claim),
+		_, _, err := w.Claims.Update(claims.WithoutSubresource(w.agent()), shellClaim,
+			rest.DefaultUpdatedObjectInfo(claim),
 			nil, rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{})
 		return err
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
@@ -45,7 +46,7 @@ func (w *world) stands(name string, changes ...func(*sandbox.SandboxSpec)) {
 // starts creates a Sandbox, and waits until this replica's cache has it.
 func (w *world) starts(name string, changes ...func(*sandbox.SandboxSpec)) {
 	w.t.Helper()
-	ctx := access.ByServer(asClaims(w.agent()))
+	ctx := access.ByServer(claims.WithoutSubresource(w.agent()))
 	box := &sandbox.Sandbox{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: sandbox.SandboxSpec{
 		AgentRuntimeRef: &sandbox.AgentRuntimeReference{Name: "my-agent"}, Sandbox: "shell", PoolName: "shell", ClassRef: shell, Class: sandbox.SandboxClassSpec{Image: image},
 	}}
@@ -70,7 +71,8 @@ func (w *world) getsReady(name string) *sandbox.Sandbox {
 		next.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonSandboxReady, LastTransitionTime: metav1.Time{Time: began}}}
 		return next, nil
 	})
-	box, _, err := w.boxes.Status.Update(access.ByServer(asClaims(w.agent())), name, ready, nil, rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{})
+	box, _, err := w.boxes.Status.Update(access.ByServer(claims.WithoutSubresource(w.agent())), name, ready, nil,
+		rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{})
 	require.NoError(w.t, err)
 	return box.(*sandbox.Sandbox)
 }
@@ -78,7 +80,7 @@ func (w *world) getsReady(name string) *sandbox.Sandbox {
 // boundTo gives the UID of the claim that a Sandbox is bound to; empty if it is free.
 func (w *world) boundTo(name string) types.UID {
 	w.t.Helper()
-	obj, err := w.boxes.Sandboxes.Get(asClaims(w.agent()), name, &metav1.GetOptions{})
+	obj, err := w.boxes.Sandboxes.Get(claims.WithoutSubresource(w.agent()), name, &metav1.GetOptions{})
 	require.NoError(w.t, err)
 	if ref := obj.(*sandbox.Sandbox).Spec.ClaimRef; ref != nil {
 		return ref.UID
@@ -165,7 +167,7 @@ func TestAcquire_TheSessionIsFull_LeavesTheFreeSandbox(t *testing.T) {
 // Another replica binds the Sandbox, and this one has not heard of it yet.
 func TestAcquire_TheFreeSandboxIsTaken_TheNextIsBound(t *testing.T) {
 	w := withFree(t, "a", "b")
-	box := w.boxes.Free.Take(namespace, w.wanted())
+	box := w.boxes.Free.Take(namespace, wanted(w))
 	require.NotNil(t, box)
 	w.boxes.Free.Return(box)
 	first := func() { // it happens once, after the claim was looked for
@@ -183,7 +185,7 @@ func TestAcquire_TheFreeSandboxIsTaken_TheNextIsBound(t *testing.T) {
 	assert.Contains(t, []types.UID{w.boundTo("a"), w.boundTo("b")}, got.ClaimUID)
 }
 
-func (w *world) wanted() *v1alpha1.SandboxSpec {
+func wanted(w *world) *v1alpha1.SandboxSpec {
 	class, _, err := w.class(w.t.Context(), namespace, v1alpha1.ClassReference{Name: shell.Name, Kind: v1alpha1.ClusterSandboxClassKind}, txn.FromStore)
 	require.NoError(w.t, err)
 	return &v1alpha1.SandboxSpec{

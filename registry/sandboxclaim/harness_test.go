@@ -36,6 +36,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd/etcdtest"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
 	"github.com/altairalabs/omnia-sandboxes/registry/registrytest"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
@@ -62,7 +63,8 @@ func TestMain(m *testing.M) { os.Exit(etcdtest.Main(m, &server)) }
 type world struct {
 	t *testing.T
 	*Storage
-	boxes *sandboxes.Storage
+	config Config
+	boxes  *sandboxes.Storage
 	// storeSince is when the store was accepted in place of another.
 	storeSince time.Time
 	clock      *clocktesting.FakeClock
@@ -127,12 +129,13 @@ func (w *world) serve(maxWaiters int) {
 	w.boxes, err = sandboxes.NewStorage(w.etcd.Scheme, w.etcd, client, w.clock, w.storeSince)
 	require.NoError(w.t, err)
 	w.t.Cleanup(w.boxes.Sandboxes.Destroy)
-	storage, err := NewStorage(Config{
+	w.config = Config{
 		Scheme: w.etcd.Scheme, RESTOptions: options{w.etcd, &w.reads}, Clock: w.clock, Neighbours: w, Authorizer: authorizer.AuthorizerFunc(w.authorize),
 		Classes: w.class, Free: w.boxes.Free, Pools: func(context.Context, string, string) bool { return true }, Etcd: client, MaxWaiters: maxWaiters,
 		Workspaces: w.newWorkspaces(client), Keys: func() keys.Ring { return keys.Ring{{}} }, MaxKeep: 24 * time.Hour,
 		Snapshots: w.newSnapshots(), Builds: w.newBuilds(maxSnapshots),
-	})
+	}
+	storage, err := NewStorage(w.config)
 	require.NoError(w.t, err)
 	w.Storage, w.boxes.Status.BindClaim = storage, storage.BindClaim
 	w.t.Cleanup(storage.Claims.Destroy)
@@ -146,6 +149,9 @@ func (w *world) serve(maxWaiters int) {
 	go w.boxes.Free.Run(request.WithNamespace(ctx, metav1.NamespaceAll))
 	require.Eventually(w.t, storage.Waiters.Synced, patience, time.Millisecond)
 }
+
+// reconfigure builds the subresources again, after a test has changed the config. The store stays as it is.
+func (w *world) reconfigure() { w.Storage = withSubresources(w.writes, w.config) }
 
 // replica is another server with the same etcd, clock and Omnia objects.
 func (w *world) replica() *world {
@@ -305,14 +311,12 @@ func (w *world) waiting(ctx context.Context, body *sandbox.SandboxAcquire) <-cha
 }
 
 func (w *world) exists(body *sandbox.SandboxAcquire) bool {
-	claim, err := w.writes.get(w.agent(), ClaimName(body.Spec.AgentRuntime, body.Spec.SessionID, body.Spec.Handle))
+	claim, err := w.writes.Get(w.agent(), ClaimName(body.Spec.AgentRuntime, body.Spec.SessionID, body.Spec.Handle))
 	return err == nil && claim.Status.Wait != nil
 }
 
 func (w *world) waiters() int {
-	w.Waiters.mu.Lock()
-	defer w.Waiters.mu.Unlock()
-	return w.Waiters.count
+	return w.writes.Waiters.Len()
 }
 
 func (w *world) result(out <-chan outcome) (*sandbox.SandboxAcquireStatus, error) {
@@ -328,7 +332,7 @@ func (w *world) result(out <-chan outcome) (*sandbox.SandboxAcquireStatus, error
 
 func (w *world) get(name string) *sandbox.SandboxClaim {
 	w.t.Helper()
-	claim, err := w.writes.get(w.agent(), name)
+	claim, err := w.writes.Get(w.agent(), name)
 	require.NoError(w.t, err)
 	return claim
 }
@@ -336,7 +340,7 @@ func (w *world) get(name string) *sandbox.SandboxClaim {
 // becomes writes a phase, and the reason and message of the Ready condition, as the controller does.
 func (w *world) becomes(name string, phase sandbox.Phase, reason, message string) *sandbox.SandboxClaim {
 	w.t.Helper()
-	claim, err := w.writes.updateStatus(w.agent(), w.get(name), func(c *sandbox.SandboxClaim) (bool, error) {
+	claim, err := w.writes.UpdateStatus(w.agent(), w.get(name), func(c *sandbox.SandboxClaim) (bool, error) {
 		c.Status.Phase = phase
 		status := metav1.ConditionFalse
 		if phase == sandbox.PhaseBound {
@@ -355,7 +359,7 @@ func (w *world) becomes(name string, phase sandbox.Phase, reason, message string
 // set changes a claim's status as the controller does.
 func (w *world) set(name string, change func(*sandbox.SandboxClaimStatus)) *sandbox.SandboxClaim {
 	w.t.Helper()
-	claim, err := w.writes.updateStatus(w.agent(), w.get(name), func(c *sandbox.SandboxClaim) (bool, error) {
+	claim, err := w.writes.UpdateStatus(w.agent(), w.get(name), func(c *sandbox.SandboxClaim) (bool, error) {
 		change(&c.Status)
 		return true, nil
 	})
@@ -366,7 +370,8 @@ func (w *world) set(name string, change func(*sandbox.SandboxClaimStatus)) *sand
 // byHand creates a claim as a person with RBAC would, who may also act for its AgentRuntime.
 func (w *world) byHand(claim *sandbox.SandboxClaim) (*sandbox.SandboxClaim, error) {
 	claim.Namespace = namespace
-	obj, err := w.Claims.Create(asClaims(w.agent()), claim, rest.ValidateAllObjectFunc, &metav1.CreateOptions{})
+	obj, err := w.Claims.Create(claims.WithoutSubresource(w.agent()), claim, rest.ValidateAllObjectFunc,
+		&metav1.CreateOptions{})
 	if err != nil {
 		return nil, err
 	}

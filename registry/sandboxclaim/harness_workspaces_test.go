@@ -45,7 +45,10 @@ func (w *world) newWorkspaces(client *txn.Client) Workspaces {
 	require.NoError(w.t, err)
 	w.t.Cleanup(versions.Destroy)
 	require.Eventually(w.t, func() bool { return directories.ReadinessCheck() == nil && versions.ReadinessCheck() == nil }, patience, time.Millisecond)
-	return Workspaces{roles, delegation.New(issuer().Name, issuer().JWKSURL, clock.RealClock{}), directories, versions, w.boxes.Find}
+	return Workspaces{
+		Roles: roles, Users: delegation.New(issuer().Name, issuer().JWKSURL, clock.RealClock{}),
+		Directories: directories, Versions: versions, Sandboxes: w.boxes.Find,
+	}
 }
 
 func (w *world) readsOfEtcd() int64 { return w.reads.ofEtcd.Load() + w.recordReads.ofEtcd.Load() }
@@ -76,18 +79,18 @@ var projectA = sandbox.SandboxMount{Role: "project", ID: "a", Path: "arena/works
 
 func (w *world) ends(claim *sandbox.SandboxClaim) {
 	w.t.Helper()
-	require.NoError(w.t, w.writes.delete(w.agent(), claim))
+	require.NoError(w.t, w.writes.Delete(w.agent(), claim))
 }
 
 func (w *world) isGone(name string) bool {
-	_, err := w.writes.get(w.agent(), name)
+	_, err := w.writes.Get(w.agent(), name)
 	return apierrors.IsNotFound(err)
 }
 
 // record gives a claim's WorkspaceDirectory; nil if there is none.
 func (w *world) record(name string) *sandbox.WorkspaceDirectory {
 	w.t.Helper()
-	record, _, err := w.Acquire.workspaces.Directories.Read(w.agent(), name, txn.FromStore)
+	record, _, err := w.config.Workspaces.Directories.Read(w.agent(), name, txn.FromStore)
 	require.NoError(w.t, err)
 	return record
 }

@@ -56,7 +56,7 @@ func TestAcquireQueuedForItsSession(t *testing.T) {
 			w.becomes(claim, sandbox.PhaseQueued, tt.queued, "")
 			_, refused := w.result(out)
 			requireStatus(t, refused, http.StatusForbidden, tt.refused)
-			_, err := w.writes.get(w.agent(), claim)
+			_, err := w.writes.Get(w.agent(), claim)
 			assert.True(t, apierrors.IsNotFound(err), "%v", err)
 
 			_, own := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))
@@ -167,7 +167,7 @@ func TestAcquireOnTwoReplicas_ASessionNeverHoldsMoreThanItsLimits(t *testing.T) 
 					})
 				}
 				waittest.Call(t, all.Wait)
-				claims, err := w.writes.bySession(w.agent(), "my-agent", session, txn.FromStore)
+				claims, err := w.writes.BySession(w.agent(), "my-agent", session, txn.FromStore)
 				require.NoError(t, err)
 				require.Equal(t, limit, len(claims.Items), "claims of session %s", session)
 			}
@@ -190,7 +190,7 @@ func TestAcquireQueuedForALimitThatWasLoweredMeanwhile(t *testing.T) {
 	var got outcome
 	require.Eventually(t, func() bool {
 		if w.clock.Waiters() > 1 { // beside its deadline, the call waits to look again
-			w.clock.Step(pollInterval)
+			w.clock.Step(time.Second)
 		}
 		select {
 		case got = <-out:

@@ -8,26 +8,25 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/component-base/metrics/testutil"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/metrics"
-	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims/claimmetrics"
 )
 
 func acquired(t *testing.T, outcome string) uint64 {
 	t.Helper()
-	count, err := testutil.GetHistogramMetricCount(acquireDuration.WithLabelValues(outcome))
+	count, err := testutil.GetHistogramMetricCount(claimmetrics.AcquireDuration.WithLabelValues(outcome))
 	require.NoError(t, err)
 	return count
 }
 
 func released(t *testing.T, cause string) float64 {
 	t.Helper()
-	count, err := testutil.GetCounterMetricValue(releases.WithLabelValues(cause))
+	count, err := testutil.GetCounterMetricValue(claimmetrics.Releases.WithLabelValues(cause))
 	require.NoError(t, err)
 	return count
 }
@@ -41,7 +40,7 @@ func withdrawn(t *testing.T, cause string) float64 {
 
 func TestAcquireIsCountedByOutcome(t *testing.T) {
 	w := newWorld(t, 10)
-	w.claimsOfEveryOutcome()
+	claimsOfEveryOutcome(w)
 	mustExist := acquireOf("none", "shell/default", 0)
 	mustExist.Spec.MustExist = true
 	named := acquireOf("s", "shell/default", 0)
@@ -78,21 +77,21 @@ func TestAcquireIsCountedByOutcome(t *testing.T) {
 		})
 	}
 
-	before := acquired(t, outcomeUnbound)
+	before := acquired(t, "unbound")
 	_, err := w.Acquire.Create(w.agent(), anyClaim, acquireOf("dry", "shell/default", 0), nil, dryRun())
 	require.NoError(t, err)
-	assert.Equal(t, before, acquired(t, outcomeUnbound), "a dry run acquires nothing")
+	assert.Equal(t, before, acquired(t, "unbound"), "a dry run acquires nothing")
 }
 
 // claimsOfEveryOutcome creates a claim for each way in which an acquire of an existing claim can end.
-func (w *world) claimsOfEveryOutcome() {
+func claimsOfEveryOutcome(w *world) {
 	w.t.Helper()
 	of := func(session string) string { return ClaimName("my-agent", session, "shell/default") }
 	w.hold("bound", "shell/default")
 	w.becomes(of("bound"), sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
 	w.hold("ending", "shell/default")
 	w.finalizers(of("ending"), "example.test/hold")
-	require.NoError(w.t, w.writes.delete(w.agent(), w.get(of("ending"))))
+	require.NoError(w.t, w.writes.Delete(w.agent(), w.get(of("ending"))))
 	w.hold("full", "shell/a", "shell/b")
 	w.hold("queued", "shell/default")
 	w.fill("queued", sessionLimits["maxPerSession"].handles...)
@@ -126,18 +125,10 @@ func (w *world) acquireWhereDisabled() {
 
 func dryRun() *metav1.CreateOptions { return &metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}} }
 
-func TestOutcomesAreAClosedSet(t *testing.T) {
-	hookSays := &apierrors.StatusError{ErrStatus: metav1.Status{Code: 403, Reason: "SomethingOfAWebhook"}}
-	etcdIsAway := apierrors.NewServerTimeout(sandbox.Resource("sandboxclaims"), "get", 2)
-	assert.Equal(t, outcomeError, outcomeOf(t.Context(), nil, hookSays), "a webhook's own word makes no series")
-	assert.Equal(t, outcomeError, outcomeOf(t.Context(), nil, etcdIsAway), "not a claim that is ending")
-	assert.Equal(t, "DeclarationMismatch", outcomeOf(t.Context(), nil, refusal.New(v1alpha1.StatusReasonDeclarationMismatch, "", "")))
-}
-
 func TestAcquireIsTimedWithItsWait(t *testing.T) {
 	w := newWorld(t, 10)
 	seconds := func() float64 {
-		sum, err := testutil.GetHistogramMetricValue(acquireDuration.WithLabelValues(outcomeUnbound))
+		sum, err := testutil.GetHistogramMetricValue(claimmetrics.AcquireDuration.WithLabelValues("unbound"))
 		require.NoError(t, err)
 		return sum
 	}
@@ -151,7 +142,7 @@ func TestAcquireIsTimedWithItsWait(t *testing.T) {
 
 func TestWaitingAcquiresAreGauged(t *testing.T) {
 	gauge := func() float64 {
-		value, err := testutil.GetGaugeMetricValue(waitingAcquires)
+		value, err := testutil.GetGaugeMetricValue(claimmetrics.WaitingAcquires)
 		require.NoError(t, err)
 		return value
 	}
@@ -174,12 +165,14 @@ func TestReleasesAreCounted(t *testing.T) {
 		_, err := w.release(w.agent(), anyClaim, spec, options...)
 		require.NoError(t, err)
 	}
-	scheduled, atOnce, cancelled := released(t, causeScheduled), released(t, causeAtOnce), released(t, causeCancelled)
+	scheduled := released(t, claimmetrics.CauseScheduled)
+	atOnce := released(t, claimmetrics.CauseAtOnce)
+	cancelled := released(t, claimmetrics.CauseCancelled)
 	now := func(s, a, c float64) {
 		t.Helper()
-		assert.InDelta(t, scheduled+s, released(t, causeScheduled), 0, "scheduled")
-		assert.InDelta(t, atOnce+a, released(t, causeAtOnce), 0, "at once")
-		assert.InDelta(t, cancelled+c, released(t, causeCancelled), 0, "cancelled")
+		assert.InDelta(t, scheduled+s, released(t, claimmetrics.CauseScheduled), 0, "scheduled")
+		assert.InDelta(t, atOnce+a, released(t, claimmetrics.CauseAtOnce), 0, "at once")
+		assert.InDelta(t, cancelled+c, released(t, claimmetrics.CauseCancelled), 0, "cancelled")
 	}
 	release(ofSession("s"), metav1.DryRunAll)
 	now(0, 0, 0)

@@ -12,10 +12,11 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
 )
 
 // ofFormat1 stores the Bound claim of session s under this name, as format 1 did, and returns once the cache has it.
-func (w *world) ofFormat1(name string) *sandbox.SandboxClaim {
+func ofFormat1(w *world, name string) *sandbox.SandboxClaim {
 	w.t.Helper()
 	w.hold("s", "shell/default")
 	claim := w.get(ClaimName("my-agent", "s", "shell/default"))
@@ -26,13 +27,13 @@ func (w *world) ofFormat1(name string) *sandbox.SandboxClaim {
 	key, err := w.Claims.KeyFunc(w.agent(), name)
 	require.NoError(w.t, err)
 	require.NoError(w.t, w.Claims.Storage.Create(w.agent(), key, claim, &sandbox.SandboxClaim{}, 0, false))
-	w.awaitCached(name)
+	awaitCached(w, name)
 	return w.get(name)
 }
 
-func (w *world) awaitCached(name string) {
+func awaitCached(w *world, name string) {
 	require.Eventually(w.t, func() bool {
-		_, err := w.writes.cached(w.agent(), name)
+		_, err := w.writes.Cached(w.agent(), name)
 		return err == nil
 	}, patience, time.Millisecond)
 }
@@ -44,7 +45,7 @@ var (
 
 func TestMigrate_RenamesTheClaim_AndItsHandleFindsIt(t *testing.T) {
 	w := newWorld(t, 10)
-	old := w.ofFormat1(format1Name)
+	old := ofFormat1(w, format1Name)
 	for _, mustExist := range []bool{false, true} {
 		body := acquireOf("s", "shell/default", 0)
 		body.Spec.MustExist = mustExist
@@ -56,7 +57,7 @@ func TestMigrate_RenamesTheClaim_AndItsHandleFindsIt(t *testing.T) {
 	require.NoError(t, err)
 	name := now.GetName()
 	assert.Equal(t, todaysName, name)
-	_, err = w.writes.get(w.agent(), old.Name)
+	_, err = w.writes.Get(w.agent(), old.Name)
 	assert.True(t, apierrors.IsNotFound(err), "%v", err)
 
 	migrated := w.get(name)
@@ -68,9 +69,9 @@ func TestMigrate_RenamesTheClaim_AndItsHandleFindsIt(t *testing.T) {
 	assert.Equal(t, sandbox.PhasePending, migrated.Status.Phase)
 	assert.Empty(t, migrated.Status.Addresses)
 	assert.Nil(t, migrated.Status.Wait)
-	assert.False(t, lifecycle.NeedsMigration(versionedClaim(migrated)))
+	assert.False(t, lifecycle.NeedsMigration(claims.Versioned(migrated)))
 
-	w.awaitCached(name) // until then an acquire is told to ask again
+	awaitCached(w, name) // until then an acquire is told to ask again
 	answer, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))
 	require.NoError(t, err)
 	assert.Equal(t, old.UID, answer.ClaimUID)
@@ -80,17 +81,17 @@ func TestMigrate_RenamesTheClaim_AndItsHandleFindsIt(t *testing.T) {
 
 func TestMigrate_ClaimCreatedByHand_KeepsItsName(t *testing.T) {
 	w := newWorld(t, 10)
-	old := w.ofFormat1("by-hand")
+	old := ofFormat1(w, "by-hand")
 	now, err := w.Migrate(t.Context(), namespace, old.Name, old.ResourceVersion)
 	require.NoError(t, err)
 	name := now.GetName()
 	assert.Equal(t, old.Name, name)
-	assert.False(t, lifecycle.NeedsMigration(versionedClaim(w.get(name))))
+	assert.False(t, lifecycle.NeedsMigration(claims.Versioned(w.get(name))))
 }
 
 func TestMigrate_ClaimChangesMeanwhile_NothingIsWritten(t *testing.T) {
 	w := newWorld(t, 10)
-	other, old := w.replica(), w.ofFormat1(format1Name)
+	other, old := w.replica(), ofFormat1(w, format1Name)
 	release := func() {
 		other.set(old.Name, func(s *sandbox.SandboxClaimStatus) { s.ReleaseAt = at(w.clock.Now()) })
 	}
@@ -98,13 +99,13 @@ func TestMigrate_ClaimChangesMeanwhile_NothingIsWritten(t *testing.T) {
 	_, err := w.Migrate(t.Context(), namespace, old.Name, old.ResourceVersion)
 	assert.True(t, apierrors.IsConflict(err), "%v", err)
 	assert.NotNil(t, w.get(old.Name).Status.ReleaseAt)
-	_, err = w.writes.get(w.agent(), todaysName)
+	_, err = w.writes.Get(w.agent(), todaysName)
 	assert.True(t, apierrors.IsNotFound(err), "%v", err)
 }
 
 func TestMigrate_HandleHasASecondClaim_ThatOneStays(t *testing.T) {
 	w := newWorld(t, 10)
-	old := w.ofFormat1(format1Name)
+	old := ofFormat1(w, format1Name)
 	second := &sandbox.SandboxClaim{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: todaysName, UID: "second"}, Spec: old.Spec}
 	key, err := w.Claims.KeyFunc(w.agent(), todaysName)
 	require.NoError(t, err)
@@ -114,6 +115,6 @@ func TestMigrate_HandleHasASecondClaim_ThatOneStays(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, second.UID, now.GetUID())
 	assert.Equal(t, second.UID, w.get(todaysName).UID)
-	_, err = w.writes.get(w.agent(), old.Name)
+	_, err = w.writes.Get(w.agent(), old.Name)
 	assert.True(t, apierrors.IsNotFound(err), "%v", err)
 }

@@ -16,10 +16,11 @@ import (
 
 func TestPreview_OfAPrivateSandbox_IsNotFound_ThoughItsClassAllowsPublicOnes(t *testing.T) {
 	p := newProxied(t)
-	box, pod, err := p.Proxy.pods(t.Context(), "box")
+	box, pod, err := p.config.Pods(t.Context(), "box")
 	require.NoError(t, err)
 	box.Spec.Class.ToolServer = &v1alpha1.ToolServer{PublicPreviews: true}
-	p.Touch.pods = func(context.Context, string) (*v1alpha1.Sandbox, *corev1.Pod, error) { return box, pod, nil }
+	p.config.Pods = func(context.Context, string) (*v1alpha1.Sandbox, *corev1.Pod, error) { return box, pod, nil }
+	p.reconfigure()
 
 	uid := string(box.Spec.ClaimRef.UID)
 	_, err = p.Preview.Create(p.agent(), uid, &sandbox.SandboxPreview{}, nil, &metav1.CreateOptions{})

@@ -52,7 +52,8 @@ func newProxied(t *testing.T) proxied {
 	box.Name, box.Spec.Class.Ports = "box", []v1alpha1.ClassPort{{Name: "mcp", Port: int32(port.Listener.Addr().(*net.TCPAddr).Port)}, {Name: "web", Port: 1}}
 	pod := hostobjects.Pod(box, "box-0")
 	pod.Status = corev1.PodStatus{PodIP: "127.0.0.1", Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}}
-	w.Proxy.pods = func(context.Context, string) (*v1alpha1.Sandbox, *corev1.Pod, error) { return box, pod, nil }
+	w.config.Pods = func(context.Context, string) (*v1alpha1.Sandbox, *corev1.Pod, error) { return box, pod, nil }
+	w.reconfigure()
 	return proxied{w, got.ClaimName, pod}
 }
 
@@ -76,6 +77,27 @@ func (p proxied) call(ctx context.Context, path string) (string, error) {
 	}
 	handler.ServeHTTP(answer, httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil))
 	return answer.Body.String(), responder.err
+}
+
+// keepOpen sends a request with this header, which lasts until the test ends.
+func (p proxied) keepOpen(header string) {
+	handler, err := p.Proxy.Connect(p.agent(), p.name, &sandbox.SandboxProxyOptions{Path: "/mcp/stream"},
+		&errorResponder{})
+	require.NoError(p.t, err)
+	asked := httptest.NewRequest(http.MethodGet, "/", nil)
+	asked.Header.Set(header, "true")
+	go handler.ServeHTTP(httptest.NewRecorder(), asked)
+}
+
+// nestCalls makes each lookup of the pod wait for another call, so that calls pile up until one is refused.
+func (p proxied) nestCalls(limit int, call func() error) {
+	open := 0
+	p.config.Pods = func(context.Context, string) (*v1alpha1.Sandbox, *corev1.Pod, error) {
+		open++
+		require.LessOrEqual(p.t, open, limit, "no call is refused")
+		return nil, nil, call()
+	}
+	p.reconfigure()
 }
 
 func TestProxy_ForwardsAndTouches(t *testing.T) {
@@ -122,9 +144,10 @@ func TestProxyRefusals(t *testing.T) {
 		"not Bound": {func(p proxied) { p.becomes(p.name, sandbox.PhasePending, v1alpha1.ReasonUnschedulable, "0/3 nodes") },
 			"my-agent-facade", "/mcp", 409, `is Pending \(Unschedulable\): 0/3 nodes; acquire it and wait`},
 		"too many are open": {func(p proxied) {
-			for range maxProxied / 2 {
-				p.Proxy.open.Take(namespace)
-			}
+			p.nestCalls(64, func() error {
+				_, err := p.call(p.agent(), "/mcp")
+				return err
+			})
 		}, "my-agent-facade", "/mcp", 429, "end some of them"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -165,8 +188,8 @@ func TestProxy_AnOpenRequest_KeepsItsClaim_AndEndsWith(t *testing.T) {
 
 func TestProxy_AnOpenRequest_WithdrawsNoRelease(t *testing.T) {
 	p := newProxied(t)
-	claim := p.set(p.name, func(s *sandbox.SandboxClaimStatus) { s.ReleaseAt = &metav1.MicroTime{Time: began.Add(time.Hour)} })
-	go p.Proxy.follow(p.agent(), claim, time.Hour, false)
+	p.set(p.name, func(s *sandbox.SandboxClaimStatus) { s.ReleaseAt = &metav1.MicroTime{Time: began.Add(time.Hour)} })
+	p.keepOpen(v1alpha1.KeepReleaseHeader)
 	for range 3 {
 		require.Eventually(t, p.clock.HasWaiters, patience, time.Millisecond)
 		p.clock.Step(30 * time.Second)
@@ -185,7 +208,7 @@ func TestProxy_APassiveRequest_IsNoUse(t *testing.T) {
 	handler.ServeHTTP(answer, asked)
 	assert.Equal(t, "/a", answer.Body.String())
 
-	go p.Proxy.follow(p.agent(), p.get(p.name), time.Hour, true)
+	p.keepOpen(v1alpha1.PassiveHeader)
 	for range 3 {
 		require.Eventually(t, p.clock.HasWaiters, patience, time.Millisecond)
 		p.clock.Step(30 * time.Second)

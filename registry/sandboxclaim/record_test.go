@@ -15,6 +15,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
 )
 
 var projectEnded = refused{410, "SandboxEnded", "it mounted project a: declare that mount again, or declare scratch"}
@@ -23,7 +24,7 @@ var projectEnded = refused{410, "SandboxEnded", "it mounted project a: declare t
 func (w *world) fillRecords() {
 	for i := range maxDirectories {
 		claim := w.declares(fmt.Sprint(i), "session")
-		_, _, err := w.Acquire.workspaces.Directories.Read(w.agent(), claim.Name, claim.ResourceVersion)
+		_, _, err := w.config.Workspaces.Directories.Read(w.agent(), claim.Name, claim.ResourceVersion)
 		require.NoError(w.t, err)
 	}
 }
@@ -60,7 +61,8 @@ func TestRecord_TwoDeclarationsAtOnce_IsTheWinners(t *testing.T) {
 func TestRecord_HoweverTheClaimIsDeleted_RefusesAPlainAcquire(t *testing.T) {
 	deleting := func(policy metav1.DeletionPropagation) func(*world) error {
 		return func(w *world) error {
-			_, gone, err := w.Claims.Delete(asClaims(w.agent()), shellClaim, rest.ValidateAllObjectFunc, &metav1.DeleteOptions{PropagationPolicy: &policy})
+			_, gone, err := w.Claims.Delete(claims.WithoutSubresource(w.agent()), shellClaim,
+				rest.ValidateAllObjectFunc, &metav1.DeleteOptions{PropagationPolicy: &policy})
 			if !gone {
 				w.finalizers(shellClaim)
 			}
@@ -72,7 +74,8 @@ func TestRecord_HoweverTheClaimIsDeleted_RefusesAPlainAcquire(t *testing.T) {
 		"in the foreground": deleting(metav1.DeletePropagationForeground),
 		"leaving orphans":   deleting(metav1.DeletePropagationOrphan),
 		"with all others": func(w *world) error {
-			_, err := w.Claims.DeleteCollection(asClaims(w.agent()), rest.ValidateAllObjectFunc, &metav1.DeleteOptions{}, nil)
+			_, err := w.Claims.DeleteCollection(claims.WithoutSubresource(w.agent()), rest.ValidateAllObjectFunc,
+				&metav1.DeleteOptions{}, nil)
 			return err
 		},
 		"by a release": func(w *world) error {
@@ -125,9 +128,10 @@ func TestRecord_ScratchIsDeclaredOverIt_KeepsTheSessionsFiles(t *testing.T) {
 	assert.Equal(t, w.get(shellClaim).UID, w.boundTo("free"))
 }
 
-func (w *world) updates(record *sandbox.WorkspaceDirectory) {
+func updates(w *world, record *sandbox.WorkspaceDirectory) {
 	w.t.Helper()
-	_, _, err := w.Acquire.workspaces.Directories.Update(access.ByServer(asClaims(w.agent())), record.Name, rest.DefaultUpdatedObjectInfo(record),
+	_, _, err := w.config.Workspaces.Directories.Update(access.ByServer(claims.WithoutSubresource(w.agent())),
+		record.Name, rest.DefaultUpdatedObjectInfo(record),
 		nil, rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{})
 	require.NoError(w.t, err)
 }
@@ -138,7 +142,7 @@ func TestRecord_OfASessionWorkspace_IsClaimedAgainPlainly(t *testing.T) {
 	w.ends(w.get(name))
 	swept := w.record(name)
 	swept.Status.EndedAt = at(began)
-	w.reads.afterList.Store(ptr.To(func() { w.updates(swept) })) // the sweeper writes while the claim is being created
+	w.reads.afterList.Store(ptr.To(func() { updates(w, swept) })) // the sweeper writes while the claim is being created
 	w.hold("s", "notes/default")
 	assert.Equal(t, []sandbox.SandboxMount{{Role: "session"}}, w.get(name).Spec.Mounts)
 	assert.Nil(t, w.record(name).Status.EndedAt)
@@ -148,7 +152,8 @@ func TestRecord_OfASessionWorkspace_IsClaimedAgainPlainly(t *testing.T) {
 func TestRecord_BeingDeleted_TheAcquireWaitsUntilItsFilesAreGone(t *testing.T) {
 	w := newWorld(t, 10)
 	w.ends(w.declares("s", "session"))
-	_, _, err := w.Acquire.workspaces.Directories.Delete(asClaims(w.agent()), shellClaim, rest.ValidateAllObjectFunc, &metav1.DeleteOptions{})
+	_, _, err := w.config.Workspaces.Directories.Delete(claims.WithoutSubresource(w.agent()), shellClaim,
+		rest.ValidateAllObjectFunc, &metav1.DeleteOptions{})
 	require.NoError(t, err)
 	_, err = w.acquire(w.forUser("ann", "s"), anyClaim, declaring("s", "session", 0))
 	refused{500, "ServerTimeout", "and its files are still being deleted: ask again"}.require(t, err)
@@ -161,8 +166,8 @@ func TestRecord_BeingDeleted_TheAcquireWaitsUntilItsFilesAreGone(t *testing.T) {
 	require.Eventually(t, func() bool { return w.clock.Waiters() == 2 }, patience, time.Millisecond, "it waits for its deadline, and to look again")
 	old := w.record(shellClaim)
 	old.Finalizers = nil
-	w.updates(old)
-	w.clock.Step(pollInterval)
+	updates(w, old)
+	w.clock.Step(time.Second)
 	require.Eventually(t, func() bool { return !w.isGone(shellClaim) }, patience, time.Millisecond)
 	w.becomes(shellClaim, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
 	_, err = w.result(out)
@@ -175,7 +180,7 @@ func TestRecord_OfAnEarlierAgentRuntime_GivesItsFilesToNobody(t *testing.T) {
 	w.ends(w.declares("s", "session"))
 	w.runtimes["my-agent"].UID = "another"
 	_, err := w.acquire(w.forUser("ann", "s"), anyClaim, declaring("s", "session", 0))
-	assert.True(t, isStillBeingDeleted(err), "%v", err)
+	refused{500, "ServerTimeout", "being deleted"}.require(t, err)
 }
 
 // The store may have lost the record that the directory had before.

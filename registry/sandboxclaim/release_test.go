@@ -14,6 +14,7 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
@@ -64,7 +65,7 @@ func TestRelease(t *testing.T) {
 		"being deleted: left": {before: func(w *world, name string) {
 			bound(w, name)
 			w.finalizers(name, "example.test/hold")
-			require.NoError(t, w.writes.delete(w.agent(), w.get(name)))
+			require.NoError(t, w.writes.Delete(w.agent(), w.get(name)))
 		}},
 	}
 	for name, tt := range tests {
@@ -73,13 +74,13 @@ func TestRelease(t *testing.T) {
 			w.hold("s", "shell/default")
 			claim := ClaimName("my-agent", "s", "shell/default")
 			tt.before(w, claim)
-			w.releasesOnce(claim, tt.gone, tt.releaseAt)
+			releasesOnce(w, claim, tt.gone, tt.releaseAt)
 		})
 	}
 }
 
 // releasesOnce releases the session of one claim, checks the answer and what was written, and releases the claim again.
-func (w *world) releasesOnce(claim string, gone bool, releaseAt *metav1.MicroTime) {
+func releasesOnce(w *world, claim string, gone bool, releaseAt *metav1.MicroTime) {
 	t := w.t
 	t.Helper()
 	before := w.get(claim)
@@ -95,7 +96,7 @@ func (w *world) releasesOnce(claim string, gone bool, releaseAt *metav1.MicroTim
 	got, err = w.release(w.agent(), anyClaim, ofSession("s"))
 	require.NoError(t, err)
 	assert.Equal(t, want, local(got.Claims))
-	after, err := w.writes.get(w.agent(), claim)
+	after, err := w.writes.Get(w.agent(), claim)
 	if gone {
 		require.True(t, apierrors.IsNotFound(err), "%v", err)
 		return
@@ -127,7 +128,7 @@ func TestReleaseTakesTheRuntimesGrace(t *testing.T) {
 	mounting := w.get(plain)
 	mounting.ObjectMeta = metav1.ObjectMeta{Namespace: namespace, Name: ClaimName("my-agent", "s", "shell/b")}
 	mounting.Spec.Handle, mounting.Spec.Mounts = "shell/b", []sandbox.SandboxMount{{Role: sandbox.MountRoleSession}}
-	_, err := w.writes.create(w.agent(), mounting, origin{}, func(*sandbox.SandboxClaim) txn.Join { return txn.Join{} }, &metav1.CreateOptions{})
+	_, err := w.writes.Create(w.agent(), mounting, claims.Origin{}, func(*sandbox.SandboxClaim) txn.Join { return txn.Join{} }, &metav1.CreateOptions{})
 	require.NoError(t, err)
 	for _, name := range []string{plain, mounting.Name} {
 		w.becomes(name, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
@@ -202,13 +203,13 @@ func TestReleaseDecidesAgainWhenTheClaimChanged(t *testing.T) {
 		},
 		"gone meanwhile: nothing is left to do": {
 			func(w *world, name string) { w.becomes(name, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "") },
-			func(w *world, name string) { require.NoError(w.t, w.writes.delete(w.agent(), w.get(name))) },
+			func(w *world, name string) { require.NoError(w.t, w.writes.Delete(w.agent(), w.get(name))) },
 			false, 0,
 		},
 		"another claim of the name by now: left": {
 			func(*world, string) {},
 			func(w *world, name string) {
-				require.NoError(w.t, w.writes.delete(w.agent(), w.get(name)))
+				require.NoError(w.t, w.writes.Delete(w.agent(), w.get(name)))
 				w.hold("s", "shell/default")
 			},
 			false, 0,
@@ -223,17 +224,17 @@ func TestReleaseDecidesAgainWhenTheClaimChanged(t *testing.T) {
 			read := w.get(claim)
 			tt.then(w, claim)
 
-			w.releasesAsDecidedAgain(read, tt.deleted, tt.after)
+			releasesAsDecidedAgain(w, read, tt.deleted, tt.after)
 		})
 	}
 }
 
 // releasesAsDecidedAgain releases a claim that has changed since it was read, and checks what happens to it: it is deleted at once or after this
 // time, or stays if that is 0.
-func (w *world) releasesAsDecidedAgain(read *sandbox.SandboxClaim, deleted bool, after time.Duration) {
+func releasesAsDecidedAgain(w *world, read *sandbox.SandboxClaim, deleted bool, after time.Duration) {
 	t := w.t
 	t.Helper()
-	got, err := w.Release.release(w.agent(), read, w.runtimes["my-agent"], releaseOptions{})
+	got, err := w.writes.Release(w.agent(), read, w.runtimes["my-agent"], claims.ReleaseOptions{})
 	require.NoError(t, err)
 	if !deleted && after == 0 {
 		assert.Nil(t, got)
@@ -242,7 +243,7 @@ func (w *world) releasesAsDecidedAgain(read *sandbox.SandboxClaim, deleted bool,
 	require.NotNil(t, got)
 	assert.Equal(t, deleted, got.Deleted)
 	if deleted {
-		_, err := w.writes.get(w.agent(), read.Name)
+		_, err := w.writes.Get(w.agent(), read.Name)
 		assert.True(t, apierrors.IsNotFound(err), "%v", err)
 		return
 	}
@@ -305,13 +306,13 @@ func TestReleaseWithdrawnMeanwhile(t *testing.T) {
 	read := w.set(name, func(s *sandbox.SandboxClaimStatus) { s.ReleaseAt = at(w.clock.Now().Add(time.Minute)) })
 	used := w.set(name, func(s *sandbox.SandboxClaimStatus) { s.ReleaseAt = nil })
 	w.clock.Step(time.Minute)
-	got, err := w.writes.cancelRelease(w.agent(), read, false)
+	got, err := w.writes.CancelRelease(w.agent(), read, false)
 	require.NoError(t, err)
 	assert.Equal(t, &sandbox.ReleasedClaim{Name: name, UID: read.UID}, got)
 	assert.Equal(t, used.ResourceVersion, w.get(name).ResourceVersion)
 
-	require.NoError(t, w.writes.delete(w.agent(), used))
-	got, err = w.writes.cancelRelease(w.agent(), read, false)
+	require.NoError(t, w.writes.Delete(w.agent(), used))
+	got, err = w.writes.CancelRelease(w.agent(), read, false)
 	require.NoError(t, err)
 	assert.Nil(t, got)
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
@@ -63,7 +64,7 @@ func TestAcquireWaiterSeesAFailure(t *testing.T) {
 	out := w.waiting(w.agent(), acquireOf("s", "shell/default", 25))
 	uid := w.get(name).UID
 	w.becomes(name, sandbox.PhaseFailed, v1alpha1.ReasonSandboxRejected, "no")
-	require.Eventually(t, func() bool { c, err := w.writes.get(w.agent(), name); return err == nil && c.UID != uid }, patience, time.Millisecond, "the waiter replaces it")
+	require.Eventually(t, func() bool { c, err := w.writes.Get(w.agent(), name); return err == nil && c.UID != uid }, patience, time.Millisecond, "the waiter replaces it")
 	w.becomes(name, sandbox.PhaseFailed, v1alpha1.ReasonSandboxRejected, "no again")
 	_, err := w.result(out)
 	assert.True(t, v1alpha1.IsSandboxFailed(err), "%v", err)
@@ -74,9 +75,9 @@ func TestAcquireCreatesAVanishedClaimAgainOnce(t *testing.T) {
 	name := ClaimName("my-agent", "s", "shell/default")
 	out := w.waiting(w.agent(), acquireOf("s", "shell/default", 25))
 	first := w.get(name)
-	require.NoError(t, w.writes.delete(w.agent(), first))
-	require.Eventually(t, func() bool { c, err := w.writes.get(w.agent(), name); return err == nil && c.UID != first.UID }, patience, time.Millisecond)
-	require.NoError(t, w.writes.delete(w.agent(), w.get(name)))
+	require.NoError(t, w.writes.Delete(w.agent(), first))
+	require.Eventually(t, func() bool { c, err := w.writes.Get(w.agent(), name); return err == nil && c.UID != first.UID }, patience, time.Millisecond)
+	require.NoError(t, w.writes.Delete(w.agent(), w.get(name)))
 	_, err := w.result(out)
 	assert.True(t, v1alpha1.IsSandboxEnded(err), "%v", err)
 }
@@ -88,7 +89,7 @@ func TestAcquireWaitsOutATerminatingPredecessor(t *testing.T) {
 	require.NoError(t, err)
 	first := w.get(name)
 	w.finalizers(name, "example.test/hold")
-	require.NoError(t, w.writes.delete(w.agent(), w.get(name)))
+	require.NoError(t, w.writes.Delete(w.agent(), w.get(name)))
 	_, err = w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))
 	assert.True(t, apierrors.IsServerTimeout(err), "whoever does not wait is told to ask again: %v", err)
 	assert.ErrorContains(t, err, "still has the finalizers example.test/hold", "only whoever set it can remove it")
@@ -100,7 +101,7 @@ func TestAcquireWaitsOutATerminatingPredecessor(t *testing.T) {
 	}()
 	require.Eventually(t, func() bool { return w.waiters() == 1 }, patience, time.Millisecond)
 	w.finalizers(name)
-	require.Eventually(t, func() bool { c, err := w.writes.get(w.agent(), name); return err == nil && c.UID != first.UID }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { c, err := w.writes.Get(w.agent(), name); return err == nil && c.UID != first.UID }, patience, time.Millisecond)
 	w.becomes(name, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
 	status, err := w.result(got)
 	require.NoError(t, err)
@@ -114,7 +115,7 @@ func TestAcquireVanishedUnderMustExist(t *testing.T) {
 	body := acquireOf("s", "shell/default", 25)
 	body.Spec.MustExist = true
 	out := w.waiting(w.agent(), body)
-	require.NoError(t, w.writes.delete(w.agent(), w.get(name)))
+	require.NoError(t, w.writes.Delete(w.agent(), w.get(name)))
 	_, err := w.result(out)
 	assert.True(t, v1alpha1.IsSandboxEnded(err), "it is not created again: %v", err)
 }
@@ -138,9 +139,9 @@ func TestAcquireReplacementThatVanishesIsCreatedAgainOnce(t *testing.T) {
 	met := w.becomes(name, sandbox.PhaseFailed, v1alpha1.ReasonSandboxRejected, "no")
 	out := w.waiting(w.agent(), acquireOf("s", "shell/default", 25))
 	for range 2 {
-		require.Eventually(t, func() bool { c, err := w.writes.get(w.agent(), name); return err == nil && c.UID != met.UID }, patience, time.Millisecond)
+		require.Eventually(t, func() bool { c, err := w.writes.Get(w.agent(), name); return err == nil && c.UID != met.UID }, patience, time.Millisecond)
 		met = w.get(name)
-		require.NoError(t, w.writes.delete(w.agent(), met))
+		require.NoError(t, w.writes.Delete(w.agent(), met))
 	}
 	_, err := w.result(out)
 	assert.True(t, v1alpha1.IsSandboxEnded(err), "%v", err)
@@ -223,7 +224,7 @@ func TestAcquireReplacement_IsOnBehalfOfTheSame(t *testing.T) {
 // A Bound claim may end after an acquire has read it, and before it records that the claim is in use.
 func TestAcquireOfAClaimThatEndsUnderIt(t *testing.T) {
 	for name, end := range map[string]func(w *world, name string){
-		"reaped: created again": func(w *world, name string) { require.NoError(w.t, w.writes.delete(w.agent(), w.get(name))) },
+		"reaped: created again": func(w *world, name string) { require.NoError(w.t, w.writes.Delete(w.agent(), w.get(name))) },
 		"failed: replaced": func(w *world, name string) {
 			w.becomes(name, sandbox.PhaseFailed, v1alpha1.ReasonSandboxNeverReady, "too long")
 		},
@@ -235,7 +236,8 @@ func TestAcquireOfAClaimThatEndsUnderIt(t *testing.T) {
 			bound := w.becomes(name, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
 			w.set(name, func(s *sandbox.SandboxClaimStatus) { s.LastUsedAt = at(w.clock.Now().Add(-time.Hour)) })
 			once := true
-			w.writes.status.BeginUpdate = func(context.Context, runtime.Object, runtime.Object, *metav1.UpdateOptions) (genericregistry.FinishFunc, error) {
+			w.writes.Status.BeginUpdate = func(context.Context, runtime.Object, runtime.Object,
+				*metav1.UpdateOptions) (genericregistry.FinishFunc, error) {
 				if once {
 					once = false
 					end(w, name)
@@ -287,7 +289,7 @@ func TestAcquire_CreateIsNotAnswered_LooksAgain(t *testing.T) {
 	for name, made := range map[string]bool{"it was made: that claim is taken": true, "it was not made: the claim is created": false} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, 10)
-			etcd := &w.writes.joined.Storage.Storage
+			etcd := &w.writes.Joined.Storage.Storage
 			*etcd = &unanswered{Interface: *etcd, made: made}
 			got, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))
 			require.NoError(t, err)
@@ -300,8 +302,9 @@ func TestAcquire_CreateIsNotAnswered_LooksAgain(t *testing.T) {
 // A webhook may refuse with the error by which the store says that a claim has changed.
 func TestAcquire_CreateIsRefusedByAConflict_GivesUp(t *testing.T) {
 	w := newWorld(t, 10)
-	w.writes.joined.BeginCreate = func(context.Context, runtime.Object, *metav1.CreateOptions) (genericregistry.FinishFunc, error) {
-		return nil, changedMeanwhile("a webhook's")
+	w.writes.Joined.BeginCreate = func(context.Context, runtime.Object,
+		*metav1.CreateOptions) (genericregistry.FinishFunc, error) {
+		return nil, claims.ChangedMeanwhile("a webhook's")
 	}
 	_, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))
 	requireStatus(t, err, http.StatusConflict, metav1.StatusReasonConflict)

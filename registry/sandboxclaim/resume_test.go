@@ -15,7 +15,6 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
 )
 
 func TestAcquire_ResumeSession_CancelsTheReleasesOfAnEndedConversation(t *testing.T) {
@@ -84,7 +83,6 @@ func TestHandles_OfTheOnlySandbox_AndOfARelease(t *testing.T) {
 
 func TestTouch_KeepsTheReleaseAndFindsThePod(t *testing.T) {
 	p := newProxied(t)
-	p.Touch.pods = p.Proxy.pods
 	touch := func() (sandbox.SandboxTouchStatus, error) {
 		body := &sandbox.SandboxTouch{Spec: sandbox.SandboxTouchSpec{KeepRelease: true, FindPod: true}}
 		_, err := p.Touch.Create(p.agent(), p.name, body, nil, &metav1.CreateOptions{})
@@ -101,7 +99,7 @@ func TestTouch_KeepsTheReleaseAndFindsThePod(t *testing.T) {
 	readBefore := p.get(p.name)
 	_, err = p.release(p.agent(), anyClaim, ofSession("s"))
 	require.NoError(t, err)
-	_, raced := p.writes.touch(p.agent(), readBefore, time.Minute, true)
+	_, raced := p.writes.Touch(p.agent(), readBefore, time.Minute, true)
 	_, err = touch()
 	require.NoError(t, errors.Join(raced, err))
 	assert.NotNil(t, p.get(p.name).Status.ReleaseAt)
@@ -109,7 +107,10 @@ func TestTouch_KeepsTheReleaseAndFindsThePod(t *testing.T) {
 	p.pod.Status.Conditions = nil
 	_, err = touch()
 	assert.Equal(t, v1alpha1.StatusReasonNotBound, apierrors.ReasonForError(err))
-	p.Touch.finding = fairshare.New[string](0)
+	p.nestCalls(128, func() error {
+		_, err := touch()
+		return err
+	})
 	_, err = touch()
 	assert.True(t, apierrors.IsTooManyRequests(err))
 }

@@ -13,12 +13,12 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
 )
 
-func (w *world) boundClaim(handle string) (name string) {
+func boundClaim(w *world, handle string) (name string) {
 	w.hold("s", handle)
 	return w.becomes(ClaimName("my-agent", "s", handle), sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "").Name
 }
 
-func (w *world) reportUse(usedAt time.Time) (*sandbox.SandboxAcquireStatus, error) {
+func reportUse(w *world, usedAt time.Time) (*sandbox.SandboxAcquireStatus, error) {
 	body := acquireOf("s", "shell/a", 25)
 	body.Spec.MustExist, body.Spec.ResumeSession = true, true
 	body.Spec.UsedAt = &metav1.MicroTime{Time: usedAt}
@@ -27,7 +27,7 @@ func (w *world) reportUse(usedAt time.Time) (*sandbox.SandboxAcquireStatus, erro
 
 func TestAcquire_MayBeReused_OnlyByTheGateway(t *testing.T) {
 	w := newWorld(t, 10)
-	w.boundClaim("shell/a")
+	boundClaim(w, "shell/a")
 	ofAgent, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/a", 0))
 	require.NoError(t, err)
 	assert.Zero(t, ofAgent.ReusableForSeconds)
@@ -48,14 +48,14 @@ func TestAcquire_UsedAt_CancelsOnlyTheReleasesBeforeIt(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, 10)
-			claims := []string{w.boundClaim("shell/a"), w.boundClaim("shell/b")}
+			claims := []string{boundClaim(w, "shell/a"), boundClaim(w, "shell/b")}
 			for _, at := range tt.releases {
 				w.clock.SetTime(began.Add(at))
 				_, err := w.release(w.agent(), anyClaim, ofSession("s"))
 				require.NoError(t, err)
 			}
 			w.clock.SetTime(began.Add(3 * time.Second))
-			answer, err := w.reportUse(began.Add(time.Second))
+			answer, err := reportUse(w, began.Add(time.Second))
 			require.NoError(t, err)
 			assert.Equal(t, tt.endsAt == 0, answer.ReusableForSeconds > 0)
 			for _, claim := range claims {
@@ -72,22 +72,22 @@ func TestAcquire_UsedAt_CancelsOnlyTheReleasesBeforeIt(t *testing.T) {
 
 func TestAcquire_UsedAt_KeepsTheClaimInUse_AndChangesNothingElse(t *testing.T) {
 	w := newWorld(t, 10)
-	_, err := w.reportUse(began)
+	_, err := reportUse(w, began)
 	assert.True(t, v1alpha1.IsSandboxEnded(err), "it creates no claim: %v", err)
 
-	name := w.boundClaim("shell/a")
+	name := boundClaim(w, "shell/a")
 	w.clock.Step(20 * time.Minute)
-	_, err = w.reportUse(w.clock.Now())
+	_, err = reportUse(w, w.clock.Now())
 	require.NoError(t, err)
 	assert.True(t, w.get(name).Status.LastUsedAt.Time.Equal(w.clock.Now()))
 
 	w.becomes(name, sandbox.PhasePending, v1alpha1.ReasonPodNotReady, "")
-	answer, err := w.reportUse(w.clock.Now())
+	answer, err := reportUse(w, w.clock.Now())
 	require.NoError(t, err, "it does not wait")
 	assert.Zero(t, answer.ReusableForSeconds)
 
 	failed := w.becomes(name, sandbox.PhaseFailed, v1alpha1.ReasonSandboxNeverReady, "")
-	_, err = w.reportUse(w.clock.Now())
+	_, err = reportUse(w, w.clock.Now())
 	assert.True(t, v1alpha1.IsSandboxFailed(err), "%v", err)
 	assert.Equal(t, failed.UID, w.get(name).UID, "it replaces no claim")
 

@@ -17,6 +17,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
 )
 
 func acquireWith(session string, settings sandbox.SandboxSettings) *sandbox.SandboxAcquire {
@@ -179,10 +180,11 @@ func TestRenewalToken_OnlyKeepsItsClaimInUse(t *testing.T) {
 		return err
 	}
 	require.NoError(t, touch(sandbox.SandboxTouchSpec{}))
-	assert.Equal(t, errBeyondGrant, touch(sandbox.SandboxTouchSpec{FindPod: true}))
-	assert.Equal(t, errBeyondGrant, touch(sandbox.SandboxTouchSpec{ReportedDisruption: &metav1.MicroTime{Time: began}}))
+	assert.Equal(t, callers.ErrBeyondGrant, touch(sandbox.SandboxTouchSpec{FindPod: true}))
+	assert.Equal(t, callers.ErrBeyondGrant,
+		touch(sandbox.SandboxTouchSpec{ReportedDisruption: &metav1.MicroTime{Time: began}}))
 	_, err = w.acquire(ctx, anyClaim, acquireOf("s", "shell/default", 0))
-	assert.Equal(t, errBeyondGrant, err)
+	assert.Equal(t, callers.ErrBeyondGrant, err)
 }
 
 func TestGrant_OnlyFindsItsOwnClaim(t *testing.T) {

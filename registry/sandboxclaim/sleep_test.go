@@ -85,7 +85,7 @@ func TestAcquire_TooManyWaitToWake_IsRefused(t *testing.T) {
 	other.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonResuming}}
 	for i := range lifecycle.MaxWaiting(nil) {
 		other.Name = fmt.Sprint(i)
-		w.Acquire.waiters.backlog.set(other, true)
+		w.writes.Waiters.Backlog.Set(other, true)
 	}
 	_, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "project/default", 0))
 	refused{429, "MaxWaiting", "try again later"}.require(t, err)

@@ -16,6 +16,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
 	"github.com/altairalabs/omnia-sandboxes/registry/records"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
@@ -33,11 +35,12 @@ func (w *world) newSnapshots() *records.Snapshots {
 // withSnapshotOrigin has a Bound claim of the session s with these settings, in a class with snapshots.
 func withSnapshotOrigin(t *testing.T, settings sandbox.SandboxSettings) *world {
 	w := newPermissiveWorld(t)
-	w.TakeSnapshot.sandboxes = func(ctx context.Context, _ string) (*v1alpha1.Sandbox, error) {
-		class, _, err := w.Acquire.classes(ctx, namespace, v1alpha1.ClassReference{}, txn.FromStore)
+	w.config.Sandboxes = func(ctx context.Context, _ string) (*v1alpha1.Sandbox, error) {
+		class, _, err := w.config.Classes(ctx, namespace, v1alpha1.ClassReference{}, txn.FromStore)
 		class = lifecycle.WithSettings(class, v1alpha1.SandboxSettings(settings))
 		return &v1alpha1.Sandbox{Spec: v1alpha1.SandboxSpec{Class: *class}}, err
 	}
+	w.reconfigure()
 	_, err := w.acquire(w.agent(), anyClaim, acquireWith("s", settings))
 	require.NoError(t, err)
 	w.becomes(shellClaim, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
@@ -52,13 +55,13 @@ func (w *world) take(ctx context.Context, requestID, name string) (*sandbox.Snap
 }
 
 // finishes makes a snapshot Ready, as the controller does.
-func (w *world) finishes(id string) {
+func finishes(w *world, id string) {
 	ready := rest.DefaultUpdatedObjectInfo(nil, func(_ context.Context, _, old runtime.Object) (runtime.Object, error) {
 		next := old.DeepCopyObject().(*sandbox.SandboxSnapshot)
 		next.Status = sandbox.SandboxSnapshotStatus{Phase: "Ready", ImageID: "sha256:1", TakenAt: &metav1.Time{Time: began}}
 		return next, nil
 	})
-	_, _, err := w.Acquire.snapshots.Update(access.ByServer(asClaims(w.agent())), id, ready, nil,
+	_, _, err := w.config.Snapshots.Update(access.ByServer(claims.WithoutSubresource(w.agent())), id, ready, nil,
 		rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{})
 	require.NoError(w.t, err)
 }
@@ -69,11 +72,12 @@ func (w *world) taken(requestID, name string) string {
 	w.clock.Step(time.Second)
 	info, err := w.take(w.agent(), requestID, name)
 	require.NoError(w.t, err)
-	w.finishes(info.ID)
+	finishes(w, info.ID)
 	return info.ID
 }
 
-func (w *world) listSnapshots(ctx context.Context, spec sandbox.SnapshotSearchSpec) (ids []string, next string, err error) {
+func listSnapshots(w *world, ctx context.Context,
+	spec sandbox.SnapshotSearchSpec) (ids []string, next string, err error) {
 	body := &sandbox.SnapshotSearch{Spec: spec}
 	_, err = w.SearchSnapshots.Create(ctx, anyClaim, body, nil, &metav1.CreateOptions{})
 	for _, info := range body.Status.Items {
@@ -82,14 +86,14 @@ func (w *world) listSnapshots(ctx context.Context, spec sandbox.SnapshotSearchSp
 	return ids, body.Status.Continue, err
 }
 
-func (w *world) removeSnapshot(ctx context.Context, runtimeName, snapshot string) (bool, error) {
+func removeSnapshot(w *world, ctx context.Context, runtimeName, snapshot string) (bool, error) {
 	body := &sandbox.SnapshotRemove{Spec: sandbox.SnapshotRemoveSpec{AgentRuntime: runtimeName, Snapshot: snapshot}}
 	_, err := w.RemoveSnapshot.Create(ctx, anyClaim, body, nil, &metav1.CreateOptions{})
 	return body.Status.Deleted, err
 }
 
 // startsFrom acquires a session's sandbox, and returns its claim.
-func (w *world) startsFrom(body *sandbox.SandboxAcquire) *sandbox.SandboxClaim {
+func startsFrom(w *world, body *sandbox.SandboxAcquire) *sandbox.SandboxClaim {
 	w.t.Helper()
 	got, err := w.acquire(w.agent(), anyClaim, body)
 	require.NoError(w.t, err)
@@ -107,10 +111,10 @@ func TestTake_Repeated_IsAboutTheSameSnapshot_UntilThatIsDeleted(t *testing.T) {
 	assert.Equal(t, first.ID, again.ID)
 	assert.Equal(t, "base", again.Name)
 
-	deleted, err := w.removeSnapshot(w.agent(), "my-agent", "base")
+	deleted, err := removeSnapshot(w, w.agent(), "my-agent", "base")
 	require.NoError(t, err)
 	assert.False(t, deleted, "it does not have the name yet")
-	_, err = w.removeSnapshot(w.agent(), "my-agent", first.ID)
+	_, err = removeSnapshot(w, w.agent(), "my-agent", first.ID)
 	require.NoError(t, err)
 	_, err = w.take(w.agent(), "one", "")
 	refused{404, "SnapshotNotFound", "deleted before it was finished"}.require(t, err)
@@ -148,17 +152,17 @@ func TestSnapshots_AreClosedToAnotherRuntime_ALaterOneOfTheSameName_AndASandboxs
 
 	_, err := w.take(stranger, "two", "")
 	requireStatus(t, err, 403, metav1.StatusReasonForbidden)
-	_, _, err = w.listSnapshots(stranger, sandbox.SnapshotSearchSpec{AgentRuntime: "my-agent"})
+	_, _, err = listSnapshots(w, stranger, sandbox.SnapshotSearchSpec{AgentRuntime: "my-agent"})
 	requireStatus(t, err, 403, metav1.StatusReasonForbidden)
-	_, err = w.removeSnapshot(stranger, "my-agent", id)
+	_, err = removeSnapshot(w, stranger, "my-agent", id)
 	requireStatus(t, err, 403, metav1.StatusReasonForbidden)
 
 	w.runtimes["my-agent"].UID = "later-uid"
 	for name, ctx := range map[string]context.Context{"other": stranger, "my-agent": w.agent()} {
-		ids, _, err := w.listSnapshots(ctx, sandbox.SnapshotSearchSpec{AgentRuntime: name})
+		ids, _, err := listSnapshots(w, ctx, sandbox.SnapshotSearchSpec{AgentRuntime: name})
 		require.NoError(t, err)
 		assert.Empty(t, ids, name)
-		deleted, err := w.removeSnapshot(ctx, name, id)
+		deleted, err := removeSnapshot(w, ctx, name, id)
 		require.NoError(t, err)
 		assert.False(t, deleted, name)
 		body := acquireWith("new", sandbox.SandboxSettings{Snapshot: id})
@@ -169,35 +173,36 @@ func TestSnapshots_AreClosedToAnotherRuntime_ALaterOneOfTheSameName_AndASandboxs
 
 	w, grants := withGrants(t)
 	_, err = w.take(grants["token"], "one", "")
-	assert.Equal(t, errBeyondGrant, err)
-	_, _, err = w.listSnapshots(grants["token"], sandbox.SnapshotSearchSpec{AgentRuntime: "my-agent"})
-	assert.Equal(t, errBeyondGrant, err)
-	_, err = w.removeSnapshot(grants["token"], "my-agent", id)
-	assert.Equal(t, errBeyondGrant, err)
+	assert.Equal(t, callers.ErrBeyondGrant, err)
+	_, _, err = listSnapshots(w, grants["token"], sandbox.SnapshotSearchSpec{AgentRuntime: "my-agent"})
+	assert.Equal(t, callers.ErrBeyondGrant, err)
+	_, err = removeSnapshot(w, grants["token"], "my-agent", id)
+	assert.Equal(t, callers.ErrBeyondGrant, err)
 }
 
 func TestSnapshotName_MovesToTheNewest_ButAReplacementKeepsItsSnapshot(t *testing.T) {
 	w := withSnapshotOrigin(t, sandbox.SandboxSettings{})
 	older, unnamed := w.taken("one", "base"), w.taken("two", "")
-	first := w.startsFrom(acquireWith("first", sandbox.SandboxSettings{Snapshot: "base"}))
+	first := startsFrom(w, acquireWith("first", sandbox.SandboxSettings{Snapshot: "base"}))
 	newer := w.taken("three", "base")
-	assert.Equal(t, newer, w.startsFrom(acquireWith("second", sandbox.SandboxSettings{Snapshot: "base"})).Spec.SnapshotRef.Name)
+	assert.Equal(t, newer,
+		startsFrom(w, acquireWith("second", sandbox.SandboxSettings{Snapshot: "base"})).Spec.SnapshotRef.Name)
 
-	ids, next, err := w.listSnapshots(w.agent(), sandbox.SnapshotSearchSpec{AgentRuntime: "my-agent", Limit: 1})
+	ids, next, err := listSnapshots(w, w.agent(), sandbox.SnapshotSearchSpec{AgentRuntime: "my-agent", Limit: 1})
 	require.NoError(t, err)
 	assert.Equal(t, []string{newer}, ids)
-	ids, next, err = w.listSnapshots(w.agent(), sandbox.SnapshotSearchSpec{AgentRuntime: "my-agent", Continue: next})
+	ids, next, err = listSnapshots(w, w.agent(), sandbox.SnapshotSearchSpec{AgentRuntime: "my-agent", Continue: next})
 	require.NoError(t, err)
 	assert.Equal(t, []string{unnamed}, ids)
 	assert.Empty(t, next)
 
-	_, err = w.removeSnapshot(w.agent(), "my-agent", "base")
+	_, err = removeSnapshot(w, w.agent(), "my-agent", "base")
 	require.NoError(t, err)
 	_, err = w.acquire(w.agent(), anyClaim, acquireWith("third", sandbox.SandboxSettings{Snapshot: "base"}))
 	refused{404, "SnapshotNotFound", `no snapshot "base"`}.require(t, err)
 
 	w.becomes(first.Name, sandbox.PhaseFailed, v1alpha1.ReasonSandboxNeverReady, "")
-	replacement := w.startsFrom(acquireWith("first", sandbox.SandboxSettings{Snapshot: "base"}))
+	replacement := startsFrom(w, acquireWith("first", sandbox.SandboxSettings{Snapshot: "base"}))
 	assert.NotEqual(t, first.UID, replacement.UID)
 	assert.Equal(t, older, replacement.Spec.SnapshotRef.Name)
 }
@@ -205,10 +210,11 @@ func TestSnapshotName_MovesToTheNewest_ButAReplacementKeepsItsSnapshot(t *testin
 func TestAcquire_WhileItsSnapshotIsDeleted_CreatesNoClaim(t *testing.T) {
 	w := withSnapshotOrigin(t, sandbox.SandboxSettings{})
 	id := w.taken("one", "")
-	w.Acquire.keys = onCall(w.Acquire.keys, 3, func() { // the last read before the claim is written
-		_, err := w.removeSnapshot(w.agent(), "my-agent", id)
+	w.config.Keys = onCall(w.config.Keys, 3, func() { // the last read before the claim is written
+		_, err := removeSnapshot(w, w.agent(), "my-agent", id)
 		require.NoError(t, err)
 	})
+	w.reconfigure()
 	_, err := w.acquire(w.agent(), anyClaim, acquireWith("late", sandbox.SandboxSettings{Snapshot: id}))
 	refused{404, "SnapshotNotFound", id}.require(t, err)
 }
@@ -217,12 +223,13 @@ func TestAcquire_WhileTheNameMoves_GetsTheNewerSnapshot(t *testing.T) {
 	w := withSnapshotOrigin(t, sandbox.SandboxSettings{})
 	older := w.taken("one", "base")
 	var newer string
-	w.Acquire.keys = onCall(w.Acquire.keys, 3, func() {
-		_, err := w.removeSnapshot(w.agent(), "my-agent", older)
+	w.config.Keys = onCall(w.config.Keys, 3, func() {
+		_, err := removeSnapshot(w, w.agent(), "my-agent", older)
 		require.NoError(t, err)
 		newer = w.taken("two", "base")
 	})
-	claim := w.startsFrom(acquireWith("late", sandbox.SandboxSettings{Snapshot: "base"}))
+	w.reconfigure()
+	claim := startsFrom(w, acquireWith("late", sandbox.SandboxSettings{Snapshot: "base"}))
 	assert.Equal(t, newer, claim.Spec.SnapshotRef.Name)
 }
 
@@ -245,7 +252,7 @@ func TestAFork_HasAllSettingsOfItsOrigin_AndAnyOtherClaimOnlyImageAndSize(t *tes
 	w := withSnapshotOrigin(t, origin)
 	id := w.taken("one", "")
 
-	plain := w.startsFrom(acquireWith("plain", sandbox.SandboxSettings{Snapshot: id}))
+	plain := startsFrom(w, acquireWith("plain", sandbox.SandboxSettings{Snapshot: id}))
 	assert.Equal(t, &sandbox.SandboxSettings{Snapshot: id, Image: "example.com/a:latest", CPU: cpu}, plain.Spec.Settings)
 	assert.Nil(t, plain.Status.Variables)
 
@@ -254,16 +261,16 @@ func TestAFork_HasAllSettingsOfItsOrigin_AndAnyOtherClaimOnlyImageAndSize(t *tes
 		body.Spec.Fork = true
 		return body
 	}
-	fork := w.startsFrom(forking("fork", sandbox.SandboxSettings{Snapshot: id}))
+	fork := startsFrom(w, forking("fork", sandbox.SandboxSettings{Snapshot: id}))
 	assert.True(t, fork.Spec.Settings.NoNetwork)
 	assert.Equal(t, origin.Metadata, fork.Spec.Metadata)
-	variables, err := w.Acquire.variables.open(fork)
+	variables, err := claims.NewVariables(w.config.Keys, nil, nil).Open(fork)
 	require.NoError(t, err)
 	assert.Equal(t, origin.Variables, variables)
 
 	_, err = w.acquire(w.agent(), anyClaim, forking("more", sandbox.SandboxSettings{Snapshot: id, AutoResume: true}))
 	refused{422, "Invalid", "a fork has the settings of its origin"}.require(t, err)
-	require.NoError(t, w.writes.delete(w.agent(), w.get(shellClaim)))
+	require.NoError(t, w.writes.Delete(w.agent(), w.get(shellClaim)))
 	_, err = w.acquire(w.agent(), anyClaim, forking("late", sandbox.SandboxSettings{Snapshot: id}))
 	refused{410, "SandboxEnded", "the sandbox to fork has ended"}.require(t, err)
 }
@@ -279,7 +286,7 @@ func TestASnapshot_GrantsNothingThatTodaysClassDenies(t *testing.T) {
 	otherImage := sandbox.SandboxSettings{Image: "example.com/b"}
 	refused{422, "SnapshotNotRestorable", "fits only the image example.com/a"}.require(t, restore(otherImage))
 
-	class, _, _ := w.Acquire.classes(t.Context(), namespace, v1alpha1.ClassReference{}, txn.FromStore)
+	class, _, _ := w.config.Classes(t.Context(), namespace, v1alpha1.ClassReference{}, txn.FromStore)
 	class.Snapshots = false
 	refused{422, "SnapshotNotRestorable", "has no snapshots"}.require(t, restore(sandbox.SandboxSettings{}))
 	_, err := w.take(w.agent(), "two", "")
@@ -293,7 +300,7 @@ func TestASnapshot_WhoseImageHasGone_SaysThatItNeedsIt(t *testing.T) {
 	w := withSnapshotOrigin(t, sandbox.SandboxSettings{})
 	w.taken("one", "base")
 	body := acquireWith("new", sandbox.SandboxSettings{Snapshot: "base"})
-	w.becomes(w.startsFrom(body).Name, sandbox.PhaseFailed, v1alpha1.ReasonImageNotFound, "manifest unknown")
+	w.becomes(startsFrom(w, body).Name, sandbox.PhaseFailed, v1alpha1.ReasonImageNotFound, "manifest unknown")
 	_, err := w.acquire(w.agent(), anyClaim, body)
 	refused{422, "ImageNotFound", "snapshot base needs the image " + image}.require(t, err)
 }
@@ -306,10 +313,10 @@ func TestAFreeSandbox_IsTakenForASnapshot_ButTheClaimWaitsForTheRestore(t *testi
 		spec.Class.Snapshots = true
 		spec.Class.ToolServer = &sandbox.ToolServer{PublicPreviews: true}
 	})
-	class, _, _ := w.Acquire.classes(t.Context(), namespace, v1alpha1.ClassReference{}, txn.FromStore)
+	class, _, _ := w.config.Classes(t.Context(), namespace, v1alpha1.ClassReference{}, txn.FromStore)
 	v1alpha1.SetDefaults_SandboxClassSpec(class)
 
-	claim := w.startsFrom(acquireWith("new", sandbox.SandboxSettings{Snapshot: id}))
+	claim := startsFrom(w, acquireWith("new", sandbox.SandboxSettings{Snapshot: id}))
 	assert.Equal(t, claim.UID, w.boundTo("free"))
 	assert.Equal(t, sandbox.PhasePending, claim.Status.Phase)
 	assert.Equal(t, v1alpha1.ReasonRestoring, v1alpha1.ReadyCondition(claim.Status.Conditions).Reason)

@@ -1,32 +1,31 @@
+// Package sandboxclaim assembles the registry of SandboxClaims for the server, with the subresources of snapshots and
+// builds, which work on claims. The code of each kind is in a package below registry/internal. The tests here call
+// the assembled subresources on a real etcd.
 package sandboxclaim
 
 import (
 	"context"
-	"fmt"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/managedfields"
 	"k8s.io/apiserver/pkg/admission"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
+	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/apiserver/pkg/registry/generic"
-	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
-	"k8s.io/apiserver/pkg/registry/rest"
-	"k8s.io/apiserver/pkg/storage"
-	"k8s.io/apiserver/pkg/storage/names"
 	corev1listers "k8s.io/client-go/listers/core/v1"
-	"k8s.io/client-go/tools/cache"
 	"k8s.io/utils/clock"
-	"k8s.io/utils/keymutex"
-	"k8s.io/utils/lru"
 
-	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
-	"github.com/altairalabs/omnia-sandboxes/internal/budget"
-	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/builds"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims/acquire"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/snapshots"
 	"github.com/altairalabs/omnia-sandboxes/registry/records"
-	"github.com/altairalabs/omnia-sandboxes/registry/sharing"
 	"github.com/altairalabs/omnia-sandboxes/registry/status"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
@@ -85,117 +84,81 @@ type Storage struct {
 	BuildProgress   *BuildProgressREST
 	Upload          *UploadREST
 
-	writes *claims
+	writes *claims.Store
 }
 
-type REST struct{ *genericregistry.Store }
-
-var (
-	_ rest.StandardStorage    = &REST{}
-	_ rest.ShortNamesProvider = &REST{}
-)
-
-func (*REST) ShortNames() []string { return []string{"sbclaim"} }
-
+// NewStorage builds the storage of claims, and the subresources of claims, snapshots and builds.
 func NewStorage(cfg Config) (*Storage, error) {
-	rules := strategy{DeclarativeValidation: rest.DeclarativeValidation{Scheme: cfg.Scheme}, NameGenerator: names.SimpleNameGenerator, clock: cfg.Clock}
-	store := &genericregistry.Store{
-		NewFunc:                   func() runtime.Object { return &sandbox.SandboxClaim{} },
-		NewListFunc:               func() runtime.Object { return &sandbox.SandboxClaimList{} },
-		DefaultQualifiedResource:  sandbox.Resource("sandboxclaims"),
-		SingularQualifiedResource: sandbox.Resource("sandboxclaim"),
-		PredicateFunc:             predicate,
-		CreateStrategy:            rules,
-		UpdateStrategy:            rules,
-		DeleteStrategy:            rules,
-		ResetFieldsStrategy:       rules,
-		TableConvertor:            tableConvertor{},
-	}
-	options := &generic.StoreOptions{
-		RESTOptions: cfg.RESTOptions,
-		AttrFunc:    sharing.Attributes(getAttrs),
-		TriggerFunc: storage.IndexerFuncs{sessionField: func(obj runtime.Object) string { return obj.(*sandbox.SandboxClaim).Spec.SessionID }},
-		Indexers: &cache.Indexers{
-			storage.FieldIndex(sessionField): indexBy(func(c *sandbox.SandboxClaim) string { return c.Spec.SessionID }),
-			storage.FieldIndex(uidField):     indexBy(func(c *sandbox.SandboxClaim) string { return string(c.UID) }),
-		},
-	}
-	if err := store.CompleteWithOptions(options); err != nil {
-		return nil, fmt.Errorf("building the storage of sandboxclaims: %w", err)
-	}
-	callers := &callers{neighbours: cfg.Neighbours, authorizer: cfg.Authorizer, users: cfg.Workspaces.Users}
-	waiters := NewWaiters(store, cfg.MaxWaiters, cfg.Clock)
-	store.BeginCreate = byHand{callers, &waiters.backlog}.beginCreate
-	joined, err := txn.Over(store, cfg.RESTOptions, cfg.Etcd)
+	store, err := claims.NewStore(claims.Config{
+		Scheme: cfg.Scheme, RESTOptions: cfg.RESTOptions, Etcd: cfg.Etcd, Clock: cfg.Clock,
+		Admission: cfg.Admission, MaxWaiters: cfg.MaxWaiters,
+		Callers: &callers.Checker{Neighbours: cfg.Neighbours, Authorizer: cfg.Authorizer, Users: cfg.Workspaces.Users},
+	})
 	if err != nil {
 		return nil, err
 	}
-	statusStore := *store
-	statusStore.UpdateStrategy = statusStrategy{rules}
-	statusStore.ResetFieldsStrategy = statusStrategy{rules}
-	joinedStatus, err := txn.Over(&statusStore, cfg.RESTOptions, cfg.Etcd)
-	if err != nil {
-		return nil, err
-	}
-
-	writes := &claims{
-		store: store, status: &statusStore, joined: joined, joinedStatus: joinedStatus, clock: cfg.Clock,
-		admission: admission.WithAudit(cfg.Admission), interfaces: admission.NewObjectInterfacesFromScheme(cfg.Scheme), scheme: cfg.Scheme,
-	}
-	variables := &variables{keys: cfg.Keys, pods: cfg.Pods, send: cfg.SendVariables, delivered: lru.New(maxDeliveries)}
-	grants := &grants{sandboxes: cfg.Sandboxes, keys: cfg.Keys, clock: cfg.Clock, previews: cfg.PreviewDomain}
-	touch := &TouchREST{
-		claims: writes, callers: callers, pods: cfg.Pods, finding: fairshare.New[string](maxFinding), variables: variables, grants: grants, maxKeep: cfg.MaxKeep,
-	}
-	snapshots := snapshotActions{
-		claims: writes, callers: callers, classes: cfg.Classes, sandboxes: cfg.Sandboxes,
-		snapshots: cfg.Snapshots, builds: cfg.Builds,
-	}
-	syncs := syncing{writes, callers, cfg.Workspaces}
-	return &Storage{
-		Claims: &REST{store},
-		Status: &status.REST{Store: &statusStore},
-		Acquire: &AcquireREST{
-			claims: writes, callers: callers, neighbours: cfg.Neighbours, classes: cfg.Classes, free: cfg.Free, pools: cfg.Pools,
-			waiters: waiters, clock: cfg.Clock, workspaces: cfg.Workspaces, connections: cfg.Connections, sessions: cfg.Sessions, keys: cfg.Keys,
-			variables: variables, grants: grants, maxKeep: cfg.MaxKeep, namespaces: cfg.Namespaces, snapshots: cfg.Snapshots,
-			pods: cfg.Pods,
-		},
-		Enrol: &EnrolREST{
-			claims: writes, callers: callers, classes: cfg.Classes, connections: cfg.Connections, keys: cfg.Keys, waiters: waiters, defaultClass: cfg.EnrolmentClass,
-		},
-		Sync:    cfg.Workspaces.Versions.Action("sync", syncs.source),
-		Propose: cfg.Workspaces.Versions.Action("propose", syncs.proposal),
-		Outcome: cfg.Workspaces.Versions.Outcome(syncs.mayActFor),
-		Touch:   touch,
-		Search:  &SearchREST{claims: writes, callers: callers, sandboxes: cfg.Sandboxes, classes: cfg.Classes},
-		Preview: &PreviewREST{claims: writes, touch: touch},
-		Release: &ReleaseREST{claims: writes, callers: callers, clock: cfg.Clock},
-		Proxy: &ProxyREST{
-			claims: writes, callers: callers, pods: cfg.Pods, open: fairshare.New[string](maxProxied), closing: waiters.closing, keys: cfg.Keys, variables: variables,
-		},
-		TakeSnapshot:    &SnapshotTakeREST{snapshots},
-		SearchSnapshots: &SnapshotSearchREST{snapshots},
-		RemoveSnapshot:  &SnapshotRemoveREST{snapshots},
-		StartBuild:      &BuildStartREST{snapshots, budget.NewPace(cfg.Clock), keymutex.NewHashed(maxParsing)},
-		BuildProgress:   &BuildProgressREST{snapshots, cfg.Pods, fairshare.New[string](maxLogReads)},
-		Upload:          &UploadREST{snapshots, cfg.Uploads, grants},
-		Waiters:         waiters,
-		writes:          writes,
-	}, nil
+	return withSubresources(store, cfg), nil
 }
 
-// TrackFields makes the writes of acquire, touch and release record managed fields, as every other write does. It is called before the server
-// serves, but after the group is installed, because the converter does not exist earlier.
+func withSubresources(store *claims.Store, cfg Config) *Storage {
+	shared := claims.Shared{
+		Claims: store, Classes: cfg.Classes, Connections: cfg.Connections, Sandboxes: cfg.Sandboxes, Pods: cfg.Pods,
+		Keys: cfg.Keys, Workspaces: cfg.Workspaces, MaxKeep: cfg.MaxKeep,
+		Variables: claims.NewVariables(cfg.Keys, cfg.Pods, cfg.SendVariables),
+		Grants: &claims.Grants{Sandboxes: cfg.Sandboxes, Keys: cfg.Keys, Clock: cfg.Clock,
+			Previews: cfg.PreviewDomain},
+	}
+	touch := claims.NewTouchREST(shared)
+	sync, propose := claims.NewSyncREST(shared)
+	return &Storage{
+		Claims: &REST{Store: store.Main},
+		Status: &status.REST{Store: store.Status},
+		Acquire: acquire.NewREST(shared, acquire.Config{
+			Namespaces: cfg.Namespaces, Sessions: cfg.Sessions, Free: cfg.Free, Pools: cfg.Pools,
+			Snapshots: cfg.Snapshots,
+		}),
+		Enrol:   claims.NewEnrolREST(shared, cfg.EnrolmentClass),
+		Touch:   touch,
+		Release: claims.NewReleaseREST(shared),
+		Sync:    sync,
+		Propose: propose,
+		Outcome: cfg.Workspaces.Versions.Outcome(store.Callers.MayActFor),
+		Proxy:   claims.NewProxyREST(shared),
+		Search:  claims.NewSearchREST(shared),
+		Preview: claims.NewPreviewREST(touch),
+		Waiters: &Waiters{store.Waiters},
+
+		TakeSnapshot:    snapshots.NewTakeREST(shared, cfg.Snapshots),
+		SearchSnapshots: snapshots.NewSearchREST(shared, cfg.Snapshots),
+		RemoveSnapshot:  snapshots.NewRemoveREST(shared, cfg.Snapshots, builds.Remover(cfg.Builds)),
+		StartBuild:      builds.NewStartREST(shared, cfg.Builds),
+		BuildProgress:   builds.NewProgressREST(shared, cfg.Builds),
+		Upload:          builds.NewUploadREST(shared, cfg.Builds, cfg.Snapshots, cfg.Uploads),
+
+		writes: store,
+	}
+}
+
+// TrackFields makes the subresources record managed fields. Call it after installing the group, and before serving.
 func (s *Storage) TrackFields(converter managedfields.TypeConverter) error {
-	main, err := s.writes.newFieldManager(converter, "", s.writes.store.ResetFieldsStrategy)
+	return s.writes.TrackFields(converter)
+}
+
+// BindClaim makes the claim of a Sandbox Bound, in the transaction that makes the Sandbox Ready.
+func (s *Storage) BindClaim(ctx context.Context, ready *v1alpha1.Sandbox) error {
+	return s.writes.BindClaim(ctx, ready)
+}
+
+// Migrate converts a claim of format 1. Only the leader may call it.
+func (s *Storage) Migrate(ctx context.Context, namespace, name, resourceVersion string) (metav1.Object, error) {
+	return s.writes.Migrate(ctx, namespace, name, resourceVersion)
+}
+
+// SessionOf gives the session of a claim, as far as this replica's cache knows it.
+func (s *Storage) SessionOf(ctx context.Context, namespace, name string) string {
+	claim, err := s.writes.Cached(request.WithNamespace(ctx, namespace), name)
 	if err != nil {
-		return err
+		return ""
 	}
-	status, err := s.writes.newFieldManager(converter, "status", s.writes.status.ResetFieldsStrategy)
-	if err != nil {
-		return err
-	}
-	s.writes.fields, s.writes.statusFields = main, status
-	return nil
+	return claim.Spec.SessionID
 }

@@ -14,14 +14,13 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
-func (w *world) touchesWith(spec sandbox.SandboxTouchSpec, dryRun ...string) (sandbox.SandboxTouchStatus, error) {
-	w.Touch.grants.sandboxes = w.TakeSnapshot.sandboxes
+func touchesWith(w *world, spec sandbox.SandboxTouchSpec, dryRun ...string) (sandbox.SandboxTouchStatus, error) {
 	body := &sandbox.SandboxTouch{Spec: spec}
 	_, err := w.Touch.Create(w.agent(), shellClaim, body, nil, &metav1.CreateOptions{DryRun: dryRun})
 	return body.Status, err
 }
 
-func (w *world) warns(condition string) {
+func warns(w *world, condition string) {
 	w.set(shellClaim, func(s *sandbox.SandboxClaimStatus) {
 		s.Conditions = append(s.Conditions, metav1.Condition{
 			Type: condition, Status: metav1.ConditionTrue, Reason: "Why", Message: "the cause",
@@ -34,29 +33,29 @@ func TestSuspend_WithSnapshots_TheCallerLearnsHowItEnds(t *testing.T) {
 	w := withSnapshotOrigin(t, sandbox.SandboxSettings{})
 	w.set(shellClaim, func(s *sandbox.SandboxClaimStatus) { s.BoundAt = &metav1.MicroTime{Time: began} })
 	suspend := sandbox.SandboxTouchSpec{Suspend: true}
-	status, err := w.touchesWith(suspend, metav1.DryRunAll)
+	status, err := touchesWith(w, suspend, metav1.DryRunAll)
 	require.NoError(t, err)
 	assert.False(t, status.Suspending, "a dry run starts nothing")
 
-	status, err = w.touchesWith(suspend)
+	status, err = touchesWith(w, suspend)
 	require.NoError(t, err)
 	assert.True(t, status.Suspending)
 	first := w.get(shellClaim).Status.Suspension
 	w.clock.Step(time.Second)
-	_, err = w.touchesWith(suspend)
+	_, err = touchesWith(w, suspend)
 	require.NoError(t, err)
 	assert.Equal(t, first, w.get(shellClaim).Status.Suspension, "a second request joins the first")
-	_, err = w.touchesWith(sandbox.SandboxTouchSpec{KeepRelease: true})
+	_, err = touchesWith(w, sandbox.SandboxTouchSpec{KeepRelease: true})
 	assert.NoError(t, err, "running calls are not cut off, because the suspension may fail")
 	_, err = w.acquire(w.agent(), anyClaim, acquireWith("s", sandbox.SandboxSettings{}))
 	assert.ErrorContains(t, err, "still being suspended")
 
 	w.set(shellClaim, func(s *sandbox.SandboxClaimStatus) { s.Suspension.AttemptAt = nil })
-	w.warns(v1alpha1.ConditionSuspensionFailed)
-	_, err = w.touchesWith(suspend, metav1.DryRunAll)
+	warns(w, v1alpha1.ConditionSuspensionFailed)
+	_, err = touchesWith(w, suspend, metav1.DryRunAll)
 	assert.Equal(t, v1alpha1.StatusReasonSuspensionFailed, apierrors.ReasonForError(err))
 	assert.ErrorContains(t, err, "the cause")
-	status, err = w.touchesWith(suspend)
+	status, err = touchesWith(w, suspend)
 	require.NoError(t, err)
 	assert.True(t, status.Suspending, "it can be requested again")
 }
@@ -68,12 +67,12 @@ func TestOverdueSandbox_CanBeAcquired_ButGetsNoNewLifetime(t *testing.T) {
 		s.BoundAt = &at
 		s.Suspension = &sandbox.Suspension{At: at, Due: true, Failures: 1, AttemptAt: &at, Deadline: &at}
 	})
-	w.warns(v1alpha1.ConditionSuspensionFailed)
+	warns(w, v1alpha1.ConditionSuspensionFailed)
 	got, err := w.acquire(w.agent(), anyClaim, acquireWith("s", sandbox.SandboxSettings{}))
 	require.NoError(t, err)
 	assert.Equal(t, sandbox.PhaseBound, got.Phase)
 	for _, spec := range []sandbox.SandboxTouchSpec{{EndAt: &metav1.Time{Time: began.Add(time.Hour)}}, {Suspend: true}} {
-		_, err = w.touchesWith(spec)
+		_, err = touchesWith(w, spec)
 		assert.Equal(t, v1alpha1.StatusReasonSuspensionFailed, apierrors.ReasonForError(err))
 	}
 	assert.NotNil(t, w.get(shellClaim).Status.Suspension.Deadline)
@@ -88,7 +87,7 @@ func TestTake_OfASuspendedSandbox_CopiesItsSnapshot_AndDoesNotResumeIt(t *testin
 
 	info, err := w.take(w.agent(), "one", "")
 	require.NoError(t, err)
-	snapshot, _, err := w.Acquire.snapshots.Find(w.agent(), info.ID, txn.FromStore)
+	snapshot, _, err := w.config.Snapshots.Find(w.agent(), info.ID, txn.FromStore)
 	require.NoError(t, err)
 	assert.Equal(t, saved.UID, snapshot.Spec.CopyOf.UID)
 	assert.Nil(t, w.get(shellClaim).Status.WokenAt)

@@ -41,7 +41,7 @@ func TestSync_PromotesTheSandboxsDirectory_WhateverTheClaimsStatusSays(t *testin
 	claim := w.set(w.runs(projectClaim), func(s *sandbox.SandboxClaimStatus) { s.VolumeSubPath = "sessions/another" })
 	name, err := w.sync(w.agent(), projectClaim, sandbox.SandboxSyncSpec{UID: claim.UID})
 	require.NoError(t, err)
-	version, err := w.Acquire.workspaces.Versions.Get(w.agent(), name, &metav1.GetOptions{})
+	version, err := w.config.Workspaces.Versions.Get(w.agent(), name, &metav1.GetOptions{})
 	require.NoError(t, err)
 	assert.Equal(t, sandbox.ProjectVersionSpec{
 		Project: "projects/x", Number: 1, Cause: sandbox.CauseAsked, AgentRuntime: "my-agent",

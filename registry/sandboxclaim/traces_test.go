@@ -18,7 +18,7 @@ import (
 )
 
 // traced is the context of an agent's call within the span of a request, which is recorded if this sampler says so.
-func (w *world) traced(sampler sdktrace.Sampler) (context.Context, trace.Span, *tracetest.InMemoryExporter) {
+func traced(w *world, sampler sdktrace.Sampler) (context.Context, trace.Span, *tracetest.InMemoryExporter) {
 	exporter := tracetest.NewInMemoryExporter()
 	provider := sdktrace.NewTracerProvider(sdktrace.WithSyncer(exporter), sdktrace.WithSampler(sampler))
 	ctx, request := provider.Tracer("request").Start(w.agent(), "request")
@@ -32,7 +32,7 @@ func named(ended tracetest.SpanStubs, name string) tracetest.SpanStubs {
 
 func TestAcquire_OfANewClaimInATrace_HasASpanOfEachStepUntilBound(t *testing.T) {
 	w := newWorld(t, 10)
-	ctx, request, exporter := w.traced(sdktrace.AlwaysSample())
+	ctx, request, exporter := traced(w, sdktrace.AlwaysSample())
 	name := ClaimName("my-agent", "session", "shell/a")
 	out := w.waiting(ctx, acquireOf("session", "shell/a", 25))
 	told := w.get(name).Annotations[v1alpha1.AnnotationTraceparent]
@@ -63,7 +63,7 @@ func TestAcquire_OfANewClaimInATrace_HasASpanOfEachStepUntilBound(t *testing.T) 
 
 func TestAcquire_ThatIsNotTraced_TellsTheClaimOfNoTrace(t *testing.T) {
 	w := newWorld(t, 10)
-	ctx, request, exporter := w.traced(sdktrace.NeverSample())
+	ctx, request, exporter := traced(w, sdktrace.NeverSample())
 	for session, ctx := range map[string]context.Context{"off": w.agent(), "unsampled": ctx} {
 		_, err := w.acquire(ctx, v1alpha1.AnyClaim, acquireOf(session, "shell/a", 0))
 		require.NoError(t, err)
@@ -75,7 +75,7 @@ func TestAcquire_ThatIsNotTraced_TellsTheClaimOfNoTrace(t *testing.T) {
 
 func TestAcquire_OfAClaimThatIsThere_LeavesItToTheTraceThatCreatedIt(t *testing.T) {
 	w := newWorld(t, 10)
-	first, firstRequest, _ := w.traced(sdktrace.AlwaysSample())
+	first, firstRequest, _ := traced(w, sdktrace.AlwaysSample())
 	_, err := w.acquire(first, v1alpha1.AnyClaim, acquireOf("session", "shell/a", 0))
 	require.NoError(t, err)
 	firstRequest.End()
@@ -85,7 +85,7 @@ func TestAcquire_OfAClaimThatIsThere_LeavesItToTheTraceThatCreatedIt(t *testing.
 	// An acquire believes a cache that lacks the claim, and tries to create it.
 	require.Eventually(t, func() bool { return w.SessionOf(t.Context(), namespace, name) != "" }, patience, time.Millisecond)
 
-	second, secondRequest, exporter := w.traced(sdktrace.AlwaysSample())
+	second, secondRequest, exporter := traced(w, sdktrace.AlwaysSample())
 	_, err = w.acquire(second, v1alpha1.AnyClaim, acquireOf("session", "shell/a", 0))
 	require.NoError(t, err)
 	secondRequest.End()
@@ -96,7 +96,7 @@ func TestAcquire_OfAClaimThatIsThere_LeavesItToTheTraceThatCreatedIt(t *testing.
 
 func TestAcquire_ThatIsRefused_SaysSoInItsSpan(t *testing.T) {
 	w := newWorld(t, 10)
-	ctx, request, exporter := w.traced(sdktrace.AlwaysSample())
+	ctx, request, exporter := traced(w, sdktrace.AlwaysSample())
 	_, err := w.acquire(ctx, v1alpha1.AnyClaim, acquireOf("session", "unknown/a", 0))
 	require.True(t, v1alpha1.IsUnknownSandbox(err))
 	request.End()

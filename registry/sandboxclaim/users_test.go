@@ -34,7 +34,7 @@ func TestSignedInSandbox_WithoutItsUser_IsOpenOnlyToThoseWithTheRight(t *testing
 		"a token that a key was given": {access.Caller{Key: other, Grant: &callertoken.Grant{}}, true},
 	} {
 		*access.CallerOf(ctx) = tt.caller
-		err := w.Acquire.callers.checkSubject(ctx, claim)
+		err := w.writes.Callers.CheckSubject(ctx, claim)
 		if tt.allowed {
 			assert.NoError(t, err, name)
 		} else {

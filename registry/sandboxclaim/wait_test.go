@@ -18,6 +18,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
 	"github.com/altairalabs/omnia-sandboxes/registry/watching"
 )
 
@@ -71,7 +72,7 @@ func TestAcquireNobodyComesBack_TheLeaseRunsOut(t *testing.T) {
 	_, err := w.result(out)
 	require.NoError(t, err)
 
-	claim := versionedClaim(w.get(name))
+	claim := claims.Versioned(w.get(name))
 	due, after := lifecycle.Withdraw(claim, seen, seen.Add(25*time.Second))
 	assert.False(t, due, "it is still time to ask again")
 	assert.Equal(t, 10*time.Second, after)
@@ -105,7 +106,7 @@ func TestAcquireWithdrawsForWhoeverHangsUp(t *testing.T) {
 			hangUp()
 			_, err := w.result(out)
 			require.Error(t, err)
-			_, err = w.writes.get(w.agent(), claim)
+			_, err = w.writes.Get(w.agent(), claim)
 			assert.Equal(t, !tt.kept, apierrors.IsNotFound(err), "%v", err)
 			w.Waiters.Close()
 		})
@@ -117,15 +118,14 @@ func TestAcquireWithdrawsNothingThatWasAdmittedMeanwhile(t *testing.T) {
 	w := newWorld(t, 10)
 	controller := w.replica()
 	name := ClaimName("my-agent", "s", "shell/default")
-	w.hold("s", "shell/default")
-	w.becomes(name, sandbox.PhaseQueued, v1alpha1.ReasonCeilingReached, "all in use")
-	queued := w.set(name, func(s *sandbox.SandboxClaimStatus) {
-		s.Wait = &sandbox.WaitLease{RenewTime: *at(w.clock.Now()), DurationSeconds: 35}
-	})
-	a := &acquisition{AcquireREST: w.Acquire, req: acquireRequest{name: name}, history: history{lease: queued.Status.Wait}}
+	ctx, hangUp := context.WithCancel(w.agent())
+	out := w.waiting(ctx, acquireOf("s", "shell/default", 25))
+	queued := w.becomes(name, sandbox.PhaseQueued, v1alpha1.ReasonCeilingReached, "all in use")
 	meanwhile := func() { controller.becomes(name, sandbox.PhasePending, v1alpha1.ReasonCreating, "") }
 	w.reads.afterGet.Store(&meanwhile)
-	a.withdraw(w.agent())
+	hangUp()
+	_, err := w.result(out)
+	require.Error(t, err)
 	stands := w.get(name)
 	assert.Equal(t, queued.UID, stands.UID)
 	assert.Equal(t, sandbox.PhasePending, stands.Status.Phase)
@@ -154,7 +154,7 @@ func TestAcquireOfAReleasedClaimIsAUse(t *testing.T) {
 				require.NoError(t, err)
 				require.Equal(t, before.ResourceVersion, w.get(claim).ResourceVersion, "a dry run is none")
 
-				writes := w.writesSince(before)
+				writes := writesSince(w, before)
 				if wait == 0 || tt.phase == sandbox.PhaseBound {
 					_, err = w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", wait))
 					require.NoError(t, err)
@@ -179,7 +179,7 @@ func TestAcquireOfAReleasedClaimIsAUse(t *testing.T) {
 }
 
 // writesSince watches the writes of the claim since it was read.
-func (w *world) writesSince(claim *sandbox.SandboxClaim) watch.Interface {
+func writesSince(w *world, claim *sandbox.SandboxClaim) watch.Interface {
 	w.t.Helper()
 	events, err := watching.Objects(w.Claims, fields.Everything()).WatchWithContext(w.agent(), metav1.ListOptions{ResourceVersion: claim.ResourceVersion})
 	require.NoError(w.t, err)
@@ -212,13 +212,20 @@ func TestAcquireRecordsNothingOnAClaimThatEndedMeanwhile(t *testing.T) {
 	w := newWorld(t, 10)
 	name := ClaimName("my-agent", "s", "shell/default")
 	w.hold("s", "shell/default")
-	read := w.get(name)
-	failed := w.becomes(name, sandbox.PhaseFailed, v1alpha1.ReasonClassNotFound, "")
 	w.clock.Step(2 * time.Minute) // its lease has run out
-	a := &acquisition{AcquireREST: w.Acquire, req: acquireRequest{name: name, waitSeconds: 25}, history: history{waiting: true}}
-	_, err := a.record(w.agent(), read)
-	assert.True(t, changedSince(err), "it is looked at again: %v", err)
-	assert.Equal(t, failed.ResourceVersion, w.get(name).ResourceVersion)
+	var failed, readAgain *sandbox.SandboxClaim
+	afterSecondRead := func() { readAgain = w.get(name) }
+	afterFirstRead := func() {
+		failed = w.becomes(name, sandbox.PhaseFailed, v1alpha1.ReasonClassNotFound, "")
+		w.reads.afterGet.Store(&afterSecondRead)
+	}
+	w.reads.afterGet.Store(&afterFirstRead)
+	body := acquireOf("s", "shell/default", 0)
+	body.Spec.MustExist = true // so its first read is from etcd
+	_, err := w.acquire(w.agent(), anyClaim, body)
+	require.NoError(t, err)
+	require.NotNil(t, readAgain, "it is looked at again")
+	assert.Equal(t, failed.ResourceVersion, readAgain.ResourceVersion)
 }
 
 func TestAcquireAfterAWithdrawal_JoinsTheBackOfTheQueue(t *testing.T) {
@@ -232,7 +239,7 @@ func TestAcquireAfterAWithdrawal_JoinsTheBackOfTheQueue(t *testing.T) {
 	hangUp()
 	_, err := w.result(out)
 	require.Error(t, err)
-	_, err = w.writes.get(w.agent(), name)
+	_, err = w.writes.Get(w.agent(), name)
 	require.True(t, apierrors.IsNotFound(err), "%v", err)
 
 	w.clock.Step(time.Second)
@@ -255,7 +262,7 @@ func TestAcquireAtMaxWaitersThatAsksAgainIsBelievedToWait(t *testing.T) {
 		if lease == nil || !lease.RenewTime.Equal(&claim.Status.Wait.RenewTime) {
 			writes, seen, lease = writes+1, w.clock.Now(), claim.Status.Wait
 		}
-		due, _ := lifecycle.Withdraw(versionedClaim(claim), seen, w.clock.Now())
+		due, _ := lifecycle.Withdraw(claims.Versioned(claim), seen, w.clock.Now())
 		require.False(t, due, "withdrawn while somebody asks every second")
 		w.clock.Step(time.Second)
 	}
@@ -283,7 +290,7 @@ func TestAcquireRefusedByTheHost_AnswersAtOnceWithItsWords(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, sandbox.PhasePending, got.Phase)
 	assert.Equal(t, "exceeded quota: small", got.Message)
-	assert.EqualValues(t, retryUnfixedAfterSeconds, got.RetryAfterSeconds)
+	assert.EqualValues(t, claims.RetryUnfixedAfterSeconds, got.RetryAfterSeconds)
 }
 
 func TestAcquireRuntimeDeletedMeanwhile_IsNamed(t *testing.T) {
@@ -292,7 +299,7 @@ func TestAcquireRuntimeDeletedMeanwhile_IsNamed(t *testing.T) {
 	w.mu.Lock()
 	delete(w.runtimes, "my-agent")
 	w.mu.Unlock()
-	require.NoError(t, w.writes.delete(w.agent(), w.get(ClaimName("my-agent", "s", "shell/default"))))
+	require.NoError(t, w.writes.Delete(w.agent(), w.get(ClaimName("my-agent", "s", "shell/default"))))
 	_, err := w.result(out)
 	require.True(t, apierrors.IsNotFound(err), "%v", err)
 	assert.ErrorContains(t, err, `agentruntimes.omnia.altairalabs.ai "my-agent" not found`)
@@ -314,14 +321,4 @@ func TestAcquire_ThatCreatesAndWaits_ReadsNothingFromEtcd(t *testing.T) {
 		assert.Equal(t, sandbox.PhaseBound, got.Phase, mount)
 		assert.Equal(t, before, w.readsOfEtcd(), mount)
 	}
-}
-
-func TestLater_AWatchThatLags_NeverSetsAClaimBack(t *testing.T) {
-	state := func(meta metav1.ObjectMeta) *sandbox.SandboxClaim { return &sandbox.SandboxClaim{ObjectMeta: meta} }
-	older, newer := state(metav1.ObjectMeta{UID: "a", ResourceVersion: "9"}), state(metav1.ObjectMeta{UID: "a", ResourceVersion: "10"})
-	assert.Same(t, newer, later(older, newer))
-	assert.Same(t, newer, later(newer, older))
-	assert.Nil(t, later(older, state(metav1.ObjectMeta{UID: "b", ResourceVersion: "11"})), "another claim is read")
-	assert.Nil(t, later(older, nil), "a claim that was deleted is read")
-	assert.Nil(t, later(nil, newer))
 }

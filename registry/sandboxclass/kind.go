@@ -7,25 +7,30 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
 )
 
 // kind has what differs between the two kinds.
 type kind struct {
-	resource, singular, shortName string
-	namespaced                    bool
-	newObject, newList            func() runtime.Object
+	strategies.Kind
+	shortName  string
+	namespaced bool
 }
 
 var (
 	namespacedKind = kind{
-		resource: "sandboxclasses", singular: "sandboxclass", shortName: "sbc", namespaced: true,
-		newObject: func() runtime.Object { return &sandbox.SandboxClass{} },
-		newList:   func() runtime.Object { return &sandbox.SandboxClassList{} },
+		Kind: strategies.Kind{
+			Plural: "sandboxclasses", Singular: "sandboxclass",
+			Empty: &sandbox.SandboxClass{}, EmptyList: &sandbox.SandboxClassList{},
+		},
+		shortName: "sbc", namespaced: true,
 	}
 	clusterKind = kind{
-		resource: "clustersandboxclasses", singular: "clustersandboxclass", shortName: "csbc",
-		newObject: func() runtime.Object { return &sandbox.ClusterSandboxClass{} },
-		newList:   func() runtime.Object { return &sandbox.ClusterSandboxClassList{} },
+		Kind: strategies.Kind{
+			Plural: "clustersandboxclasses", Singular: "clustersandboxclass",
+			Empty: &sandbox.ClusterSandboxClass{}, EmptyList: &sandbox.ClusterSandboxClassList{},
+		},
+		shortName: "csbc",
 	}
 )
 

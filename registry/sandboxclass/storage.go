@@ -11,10 +11,8 @@ import (
 	"k8s.io/apiserver/pkg/registry/generic"
 	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
 	"k8s.io/apiserver/pkg/registry/rest"
-	"k8s.io/apiserver/pkg/storage/names"
 	corev1listers "k8s.io/client-go/listers/core/v1"
 
-	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
@@ -41,19 +39,10 @@ func NewClusterREST(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, po
 }
 
 func newREST(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, kind kind, podKeys []string) (*REST, error) {
-	rules := strategy{DeclarativeValidation: rest.DeclarativeValidation{Scheme: scheme}, NameGenerator: names.SimpleNameGenerator, kind: kind, podKeys: podKeys}
-	store := &genericregistry.Store{
-		NewFunc:                   kind.newObject,
-		NewListFunc:               kind.newList,
-		DefaultQualifiedResource:  sandbox.Resource(kind.resource),
-		SingularQualifiedResource: sandbox.Resource(kind.singular),
-		CreateStrategy:            rules,
-		UpdateStrategy:            rules,
-		DeleteStrategy:            rules,
-		TableConvertor:            tableConvertor{},
-	}
-	if err := store.CompleteWithOptions(&generic.StoreOptions{RESTOptions: getter}); err != nil {
-		return nil, fmt.Errorf("building the storage of %s: %w", kind.resource, err)
+	rules := strategy{DeclarativeValidation: rest.DeclarativeValidation{Scheme: scheme}, kind: kind, podKeys: podKeys}
+	store, err := kind.NewStore(rules, tableConvertor{}, generic.StoreOptions{RESTOptions: getter})
+	if err != nil {
+		return nil, err
 	}
 	reader, err := txn.NewReader(store, getter)
 	if err != nil {

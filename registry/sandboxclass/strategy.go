@@ -7,27 +7,19 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/apiserver/pkg/registry/rest"
-	"k8s.io/apiserver/pkg/storage/names"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
 )
 
 type strategy struct {
 	rest.DeclarativeValidation // checks the +k8s tags of v1alpha1, besides Validate and ValidateUpdate
-	names.NameGenerator
+	strategies.Defaults
 	kind kind
 	// podKeys is the server's --class-pod-keys.
 	podKeys []string
 }
-
-var (
-	_ rest.RESTCreateStrategy = strategy{}
-	_ rest.RESTUpdateStrategy = strategy{}
-	_ rest.RESTDeleteStrategy = strategy{}
-
-	_ rest.DeclarativeValidationStrategy = strategy{}
-)
 
 func (s strategy) NamespaceScoped() bool { return s.kind.namespaced }
 
@@ -64,11 +56,3 @@ func (s strategy) ValidateUpdate(_ context.Context, obj, old runtime.Object) fie
 func (s strategy) validatePodKeys(spec *sandbox.ClusterSandboxClassSpec) field.ErrorList {
 	return validation.ValidatePodKeys(spec.PodLabels, spec.PodAnnotations, s.podKeys)
 }
-
-func (strategy) WarningsOnCreate(context.Context, runtime.Object) []string { return nil }
-func (strategy) WarningsOnUpdate(context.Context, runtime.Object, runtime.Object) []string {
-	return nil
-}
-func (strategy) Canonicalize(runtime.Object)                   {}
-func (strategy) AllowCreateOnUpdate(context.Context) bool      { return false }
-func (strategy) AllowUnconditionalUpdate(context.Context) bool { return false }

@@ -19,6 +19,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/convert"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 	"github.com/altairalabs/omnia-sandboxes/registry/watching"
 )
@@ -116,9 +117,5 @@ func (f *Free) Bind(ctx context.Context, box *v1alpha1.Sandbox, to sandbox.Claim
 
 // versioned converts a Sandbox for pkg/lifecycle. The two share their memory.
 func versioned(box *sandbox.Sandbox) *v1alpha1.Sandbox {
-	out := &v1alpha1.Sandbox{}
-	if err := v1alpha1.Convert_sandbox_Sandbox_To_v1alpha1_Sandbox(box, out, nil); err != nil {
-		panic(fmt.Sprintf("converting a Sandbox: %v", err)) // cannot happen: both versions have the same fields
-	}
-	return out
+	return convert.With(box, v1alpha1.Convert_sandbox_Sandbox_To_v1alpha1_Sandbox)
 }

@@ -1,21 +1,26 @@
 package sandboxes
 
 import (
-	"fmt"
 	"time"
 
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/registry/generic"
 	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
 	"k8s.io/apiserver/pkg/registry/rest"
-	"k8s.io/apiserver/pkg/storage/names"
 	"k8s.io/utils/clock"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
 	"github.com/altairalabs/omnia-sandboxes/registry/sharing"
 	"github.com/altairalabs/omnia-sandboxes/registry/status"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
+
+var kind = strategies.Kind{
+	Plural: "sandboxes", Singular: "sandbox",
+	Empty: &sandbox.Sandbox{}, EmptyList: &sandbox.SandboxList{},
+}
 
 // Storage serves Sandbox and its subresources.
 type Storage struct {
@@ -37,38 +42,29 @@ func (*REST) ShortNames() []string { return []string{"sbx"} }
 // NewStorage builds the storage. etcd is for writes in the transaction of another registry. Sandboxes that were created before storeSince are given to no
 // claim.
 func NewStorage(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, etcd *txn.Client, clock clock.PassiveClock, storeSince time.Time) (*Storage, error) {
-	rules := strategy{DeclarativeValidation: rest.DeclarativeValidation{Scheme: scheme}, NameGenerator: names.SimpleNameGenerator, clock: clock}
-	store := &genericregistry.Store{
-		NewFunc:                   func() runtime.Object { return &sandbox.Sandbox{} },
-		NewListFunc:               func() runtime.Object { return &sandbox.SandboxList{} },
-		DefaultQualifiedResource:  sandbox.Resource("sandboxes"),
-		SingularQualifiedResource: sandbox.Resource("sandbox"),
-		CreateStrategy:            rules,
-		UpdateStrategy:            rules,
-		DeleteStrategy:            rules,
-		ResetFieldsStrategy:       rules,
-		BeginCreate:               beginCreate,
-		BeginUpdate:               beginUpdate,
-		TableConvertor:            tableConvertor{},
+	rules := strategy{DeclarativeValidation: rest.DeclarativeValidation{Scheme: scheme}, clock: clock}
+	store, err := kind.NewStore(rules, tableConvertor{},
+		generic.StoreOptions{RESTOptions: getter, AttrFunc: sharing.Attributes(getAttrs)})
+	if err != nil {
+		return nil, err
 	}
-	if err := store.CompleteWithOptions(&generic.StoreOptions{RESTOptions: getter, AttrFunc: sharing.Attributes(getAttrs)}); err != nil {
-		return nil, fmt.Errorf("building the storage of sandboxes: %w", err)
-	}
+	store.BeginCreate = beginCreate
+	store.BeginUpdate = beginUpdate
 	// The propagationPolicy of a deletion is ignored: a Sandbox owns only its pod, and the controller deletes both.
 	store.EnableGarbageCollection = false
-	statusStore := *store
-	statusStore.UpdateStrategy, statusStore.ResetFieldsStrategy = statusStrategy{rules}, statusStrategy{rules}
+	keepSpec := func(next, old *sandbox.Sandbox) { next.Spec = old.Spec }
+	statusStore := strategies.StatusStore(store, rules, keepSpec, validation.ValidateSandboxStatusUpdate)
 	statusStore.BeginUpdate = beginStatusUpdate
 	joined, err := txn.Over(store, getter, etcd)
 	if err != nil {
 		return nil, err
 	}
-	joinedStatus, err := txn.Over(&statusStore, getter, etcd)
+	joinedStatus, err := txn.Over(statusStore, getter, etcd)
 	if err != nil {
 		return nil, err
 	}
 	return &Storage{
 		Sandboxes: &REST{store}, Scale: &ScaleREST{store}, Free: newFree(store, joined, storeSince),
-		Status: &StatusREST{REST: status.REST{Store: &statusStore}, joined: status.REST{Store: joinedStatus}},
+		Status: &StatusREST{REST: status.REST{Store: statusStore}, joined: status.REST{Store: joinedStatus}},
 	}, nil
 }

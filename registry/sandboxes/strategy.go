@@ -18,10 +18,8 @@ import (
 	"k8s.io/apiserver/pkg/registry/generic"
 	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
 	"k8s.io/apiserver/pkg/registry/rest"
-	"k8s.io/apiserver/pkg/storage/names"
 	"k8s.io/utils/clock"
 	"k8s.io/utils/ptr"
-	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -29,29 +27,13 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
-	"github.com/altairalabs/omnia-sandboxes/registry/status"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
 )
 
 type strategy struct {
 	rest.DeclarativeValidation // checks the +k8s tags of v1alpha1, besides Validate and ValidateUpdate
-	names.NameGenerator
+	strategies.WithStatus
 	clock clock.PassiveClock
-}
-
-var (
-	_ rest.RESTCreateStrategy  = strategy{}
-	_ rest.RESTUpdateStrategy  = strategy{}
-	_ rest.RESTDeleteStrategy  = strategy{}
-	_ rest.ResetFieldsStrategy = strategy{}
-
-	_ rest.DeclarativeValidationStrategy = strategy{}
-	_ rest.DeclarativeValidationStrategy = statusStrategy{}
-)
-
-func (strategy) NamespaceScoped() bool { return true }
-
-func (strategy) GetResetFields() map[fieldpath.APIVersion]*fieldpath.Set {
-	return status.ResetFields("status")
 }
 
 // PrepareForCreate sets the finalizer and the first status, which already names the pod that will be created.
@@ -101,14 +83,6 @@ func (strategy) ValidateUpdate(_ context.Context, obj, old runtime.Object) field
 	return validation.ValidateSandboxUpdate(obj.(*sandbox.Sandbox), old.(*sandbox.Sandbox))
 }
 
-func (strategy) WarningsOnCreate(context.Context, runtime.Object) []string { return nil }
-func (strategy) WarningsOnUpdate(context.Context, runtime.Object, runtime.Object) []string {
-	return nil
-}
-func (strategy) Canonicalize(runtime.Object)                   {}
-func (strategy) AllowCreateOnUpdate(context.Context) bool      { return false }
-func (strategy) AllowUnconditionalUpdate(context.Context) bool { return false }
-
 func beginCreate(ctx context.Context, obj runtime.Object, _ *metav1.CreateOptions) (genericregistry.FinishFunc, error) {
 	if !access.IsByServer(ctx) {
 		return nil, onlyByServer(obj.(*sandbox.Sandbox).Name, "only the server can create Sandboxes: acquire one through sandboxclaims/-/acquire")
@@ -135,23 +109,6 @@ func beginStatusUpdate(ctx context.Context, obj, old runtime.Object, _ *metav1.U
 
 func onlyByServer(name, why string) error {
 	return apierrors.NewForbidden(sandbox.Resource("sandboxes"), name, errors.New(why))
-}
-
-// statusStrategy is the strategy of the status subresource, which changes nothing but the status.
-type statusStrategy struct{ strategy }
-
-func (statusStrategy) GetResetFields() map[fieldpath.APIVersion]*fieldpath.Set {
-	return status.ResetFields("metadata", "spec")
-}
-
-func (statusStrategy) PrepareForUpdate(_ context.Context, obj, old runtime.Object) {
-	box, before := obj.(*sandbox.Sandbox), old.(*sandbox.Sandbox)
-	metav1.ResetObjectMetaForStatus(&box.ObjectMeta, &before.ObjectMeta)
-	box.Spec = before.Spec
-}
-
-func (statusStrategy) ValidateUpdate(_ context.Context, obj, old runtime.Object) field.ErrorList {
-	return validation.ValidateSandboxStatusUpdate(obj.(*sandbox.Sandbox), old.(*sandbox.Sandbox))
 }
 
 // getAttrs gives the labels and fields for selectors.

@@ -14,7 +14,6 @@ import (
 	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/apiserver/pkg/registry/generic"
 	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
-	"k8s.io/apiserver/pkg/storage/names"
 	"k8s.io/utils/clock"
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
@@ -22,9 +21,15 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
 	"github.com/altairalabs/omnia-sandboxes/registry/printing"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
+
+var kind = strategies.Kind{
+	Plural: "sandboxkeys", Singular: "sandboxkey",
+	Empty: &sandbox.SandboxKey{}, EmptyList: &sandbox.SandboxKeyList{},
+}
 
 // maxKeys is how many keys a namespace may have. Kubernetes enforces no quota on an aggregated group.
 const maxKeys = 200
@@ -58,22 +63,13 @@ func (*REST) ShortNames() []string { return []string{"sbkey"} }
 
 // NewREST builds the storage.
 func NewREST(config Config) (*REST, error) {
-	rules := strategy{ObjectTyper: config.Scheme, NameGenerator: names.SimpleNameGenerator}
-	r := &REST{config: config, Store: &genericregistry.Store{
-		NewFunc:                   func() runtime.Object { return &sandbox.SandboxKey{} },
-		NewListFunc:               func() runtime.Object { return &sandbox.SandboxKeyList{} },
-		DefaultQualifiedResource:  sandbox.Resource("sandboxkeys"),
-		SingularQualifiedResource: sandbox.Resource("sandboxkey"),
-		CreateStrategy:            rules,
-		UpdateStrategy:            rules,
-		DeleteStrategy:            rules,
-		ResetFieldsStrategy:       rules,
-		TableConvertor:            tableConvertor{},
-	}}
-	r.BeginCreate = r.beginCreate
-	if err := r.CompleteWithOptions(&generic.StoreOptions{RESTOptions: config.RESTOptions}); err != nil {
-		return nil, fmt.Errorf("building the storage of sandboxkeys: %w", err)
+	rules := strategy{ObjectTyper: config.Scheme}
+	store, err := kind.NewStore(rules, tableConvertor{}, generic.StoreOptions{RESTOptions: config.RESTOptions})
+	if err != nil {
+		return nil, err
 	}
+	r := &REST{Store: store, config: config}
+	r.BeginCreate = r.beginCreate
 	return r, nil
 }
 

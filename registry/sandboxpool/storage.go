@@ -12,11 +12,17 @@ import (
 	"k8s.io/apiserver/pkg/registry/generic"
 	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
 	"k8s.io/apiserver/pkg/registry/rest"
-	"k8s.io/apiserver/pkg/storage/names"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
 	"github.com/altairalabs/omnia-sandboxes/registry/status"
 )
+
+var kind = strategies.Kind{
+	Plural: "sandboxpools", Singular: "sandboxpool",
+	Empty: &sandbox.SandboxPool{}, EmptyList: &sandbox.SandboxPoolList{},
+}
 
 // Storage serves SandboxPool and its subresources.
 type Storage struct {
@@ -58,24 +64,15 @@ func (r *REST) beginCreate(ctx context.Context, obj runtime.Object, _ *metav1.Cr
 }
 
 func NewStorage(scheme *runtime.Scheme, getter generic.RESTOptionsGetter) (*Storage, error) {
-	rules := strategy{DeclarativeValidation: rest.DeclarativeValidation{Scheme: scheme}, NameGenerator: names.SimpleNameGenerator}
-	store := &genericregistry.Store{
-		NewFunc:                   func() runtime.Object { return &sandbox.SandboxPool{} },
-		NewListFunc:               func() runtime.Object { return &sandbox.SandboxPoolList{} },
-		DefaultQualifiedResource:  sandbox.Resource("sandboxpools"),
-		SingularQualifiedResource: sandbox.Resource("sandboxpool"),
-		CreateStrategy:            rules,
-		UpdateStrategy:            rules,
-		DeleteStrategy:            rules,
-		ResetFieldsStrategy:       rules,
-		TableConvertor:            tableConvertor{},
-	}
-	if err := store.CompleteWithOptions(&generic.StoreOptions{RESTOptions: getter, AttrFunc: getAttrs}); err != nil {
-		return nil, fmt.Errorf("building the storage of sandboxpools: %w", err)
+	rules := strategy{DeclarativeValidation: rest.DeclarativeValidation{Scheme: scheme}}
+	store, err := kind.NewStore(rules, tableConvertor{},
+		generic.StoreOptions{RESTOptions: getter, AttrFunc: getAttrs})
+	if err != nil {
+		return nil, err
 	}
 	pools := &REST{store}
 	store.BeginCreate = pools.beginCreate
-	statusStore := *store
-	statusStore.UpdateStrategy, statusStore.ResetFieldsStrategy = statusStrategy{rules}, statusStrategy{rules}
-	return &Storage{Pools: pools, Status: &status.REST{Store: &statusStore}, Scale: &ScaleREST{store}}, nil
+	keepSpec := func(next, old *sandbox.SandboxPool) { next.Spec = old.Spec }
+	statusStore := strategies.StatusStore(store, rules, keepSpec, validation.ValidateSandboxPoolStatusUpdate)
+	return &Storage{Pools: pools, Status: &status.REST{Store: statusStore}, Scale: &ScaleREST{store}}, nil
 }

@@ -1,0 +1,80 @@
+package acquire
+
+import (
+	"context"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
+	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
+)
+
+// applySettings refuses what the Sandbox that a new claim would get cannot honour, and decides whether its previews are public. want is nil if
+// the class does not exist; the claim then fails for that reason.
+func (a *acquisition) applySettings(fresh *sandbox.SandboxClaim, want *v1alpha1.SandboxSpec) error {
+	fresh.Spec.PublicPreviews = false
+	if want == nil {
+		return nil
+	}
+	settings, class, name := a.terms.settings, &want.Class, fresh.Spec.ClassRef.Name
+	if class.ToolServer == nil && (len(settings.Variables) > 0 || a.req.issueToken) {
+		return claims.NoToolServer(fresh)
+	}
+	for _, reserved := range hostobjects.ReservedVariables(want) {
+		if _, set := settings.Variables[reserved]; set {
+			return refusal.New(v1alpha1.StatusReasonVariableReserved, fresh.Name,
+				"the variable %s is set by class %s or for its Connections: drop it, or set it for a single command", reserved, name)
+		}
+	}
+	fresh.Spec.PublicPreviews = class.ToolServer != nil && class.ToolServer.PublicPreviews && !settings.PrivatePreviews
+	return nil
+}
+
+// fullRootRefusal returns what the call's namespace lacks for a class with fullRoot; empty if it lacks nothing.
+func (a *acquisition) fullRootRefusal() string {
+	var labels map[string]string
+	if namespace, err := a.namespaces.Get(a.req.namespace); err == nil { // a cache fails only if it has no such namespace
+		labels = namespace.Labels
+	}
+	return lifecycle.FullRootRefusal(a.req.namespace, labels)
+}
+
+// withdrawImage deletes a claim whose image was not found, so that its handle is free for another, and refuses the call.
+func (a *acquisition) withdrawImage(ctx context.Context, claim *sandbox.SandboxClaim) error {
+	if err := a.claims.Delete(ctx, claim); err != nil && !apierrors.IsNotFound(err) {
+		return err
+	}
+	settings, cause := a.terms.settings, v1alpha1.ReadyCondition(claim.Status.Conditions).Message
+	if ref := claim.Spec.SnapshotRef; ref != nil {
+		return refusal.New(v1alpha1.StatusReasonImageNotFound, claim.Name,
+			"snapshot %s needs the image %s, which does not exist any more, or the node cannot get it: put that image "+
+				"back, or take a new snapshot. If the nodes use a mirror, its upstream may be down (%s)",
+			settings.Snapshot, lifecycle.PinnedImage(settings.Image, ref.ImageID), cause)
+	}
+	return refusal.New(v1alpha1.StatusReasonImageNotFound, claim.Name,
+		"the image %s does not exist, or the node cannot get it: check its name, the class's imagePullSecrets and the "+
+			"registry's certificate. If the nodes use a mirror, its upstream may be down (%s)",
+		settings.Image, cause)
+}
+
+// adoptSettings refuses an existing claim that lacks what the call asks for. Then it takes over the claim's settings, for a replacement.
+func (a *acquisition) adoptSettings(claim *sandbox.SandboxClaim) error {
+	has := lifecycle.SettingsOf(&claims.Versioned(claim).Spec)
+	var err error
+	has.Variables, err = a.variables.Open(claim)
+	if err != nil { // their delivery reports it, and a replacement has what the call asks for
+		has.Variables = a.terms.settings.Variables
+	}
+	if setting := lifecycle.DifferingSetting(a.terms.settings, has); setting != "" {
+		return refusal.New(v1alpha1.StatusReasonDeclarationMismatch, claim.Name,
+			"sandbox %s already exists with different settings.%s, which cannot be changed after creation: "+
+				"leave them out, or use a new session", claim.Name, setting)
+	}
+	a.terms.settings = has
+	a.terms.snapshot = (*v1alpha1.SnapshotReference)(claim.Spec.SnapshotRef)
+	return nil
+}

@@ -1,0 +1,25 @@
+package claims
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+)
+
+func TestTable_TheLastColumn_HasTheChosenImageSizeAndNetwork(t *testing.T) {
+	for want, settings := range map[string]*sandbox.SandboxSettings{
+		"<none>":                             {AutoResume: true},
+		"image=task:1,memory=2Gi,no-network": {Image: "task:1", Memory: new(resource.MustParse("2Gi")), NoNetwork: true},
+	} {
+		claim := &sandbox.SandboxClaim{Spec: sandbox.SandboxClaimSpec{Settings: settings}}
+		table, err := tableConvertor{}.ConvertToTable(t.Context(), claim, nil)
+		require.NoError(t, err)
+		cells := table.Rows[0].Cells
+		require.Len(t, cells, len(table.ColumnDefinitions))
+		assert.Equal(t, want, cells[len(cells)-1])
+	}
+}
