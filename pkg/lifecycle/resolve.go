@@ -61,10 +61,7 @@ func Resolve(class *v1alpha1.SandboxClassSpec, request Request, env Environment)
 		return nil, failed(v1alpha1.ReasonSettingNotPermitted, why)
 	}
 	class = WithSettings(class, request.Settings)
-	spec := &v1alpha1.SandboxSpec{
-		AgentRuntimeRef: request.Runtime, Sandbox: request.Sandbox, ClassRef: request.ClassRef, Class: *class,
-		Workspace: workspaceFor(class, request, env),
-	}
+	spec := baseSpec(class, request, env)
 	if why := env.Projects.applyTo(spec.Workspace); why != "" {
 		return nil, failed(v1alpha1.ReasonProjectProtected, why)
 	}
@@ -95,6 +92,14 @@ func PlanOf(spec *v1alpha1.SandboxSpec) *v1alpha1.SandboxPlan {
 		plan.AllPublicHosts = connections.AllowsAllHosts(spec.Egress)
 	}
 	return plan
+}
+
+// baseSpec returns the spec for a request, without its egress and its tools.
+func baseSpec(class *v1alpha1.SandboxClassSpec, request Request, env Environment) *v1alpha1.SandboxSpec {
+	return &v1alpha1.SandboxSpec{
+		AgentRuntimeRef: request.Runtime, Sandbox: request.Sandbox, ClassRef: request.ClassRef, Class: *class,
+		Workspace: workspaceFor(class, request, env),
+	}
 }
 
 // workspaceFor returns the directory that a request gets; nil if the class has no workspace.
