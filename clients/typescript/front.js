@@ -170,11 +170,16 @@ async function refusal(message, path, options) {
     const fromSandbox = message.headers["content-security-policy"] === "sandbox";
     return fromSandbox ? interrupted(`HTTP ${message.statusCode}`) : statusError(message, text);
   }
-  return new SandboxError(noRoute, "Unsupported");
+  return new NoRoute(noRoute, "Unsupported");
+}
+
+/** Programs see it as a plain SandboxError. */
+class NoRoute extends SandboxError {
+  name = "SandboxError";
 }
 
 /** Reports whether the gateway or the tool server is of a release that lacks a route. @param {unknown} error */
-export const lacksRoute = (error) => error instanceof SandboxError && error.message === noRoute;
+export const lacksRoute = (error) => error instanceof NoRoute;
 
 /** @param {string} user */
 function cannotSwitch(user) {

@@ -1,6 +1,7 @@
 package apiserver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,9 +10,11 @@ import (
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apiserver/pkg/admission"
 	"k8s.io/client-go/informers"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/policyparams"
 )
 
@@ -55,6 +58,10 @@ func withWebhookAdvice(err error) error {
 	if name := failedWebhook.FindStringSubmatch(failure.ErrStatus.Message); name != nil {
 		failure.ErrStatus.Message += fmt.Sprintf(". The sandbox server calls webhooks from its own pod: make this one reachable from there, "+
 			"exclude the group sandbox.omnia from its rules, or start the server with --ignore-webhook=%s", name[1])
+		details := cmp.Or(failure.ErrStatus.Details, &metav1.StatusDetails{})
+		cause := metav1.StatusCause{Type: v1alpha1.StatusCauseWebhookFailed, Message: name[1]}
+		details.Causes = append(details.Causes, cause)
+		failure.ErrStatus.Details = details
 	}
 	return err
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	admissionv1 "k8s.io/api/admissionregistration/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -31,9 +32,17 @@ func quotesAdmission(message string) bool {
 	return slices.ContainsFunc(marks, func(mark string) bool { return strings.Contains(message, mark) })
 }
 
+// refusalOf is refusal for one of doctor's own requests.
+func refusalOf(err error) Check {
+	if apierrors.HasStatusCause(err, v1alpha1.StatusCauseWebhookFailed) {
+		return failed(err.Error(), webhookRemedy)
+	}
+	return refusal(err.Error())
+}
+
 func refusal(message string) Check {
 	switch {
-	case strings.Contains(message, "--ignore-webhook"): // the server was the caller, and not kube-apiserver
+	case strings.Contains(message, "--ignore-webhook"): // servers up to format 4 send no cause, and conditions have none
 		return failed(message, webhookRemedy)
 	case strings.Contains(message, webhookFailure):
 		return failed(message, "Repair the webhook, or delete its configuration if it is left over.")

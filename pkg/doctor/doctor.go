@@ -166,9 +166,9 @@ func (d *doctor) outcome(ctx context.Context, s step) Check {
 		return failed(err.Error(), "Run doctor as a cluster administrator.")
 	case quotesAdmission(err.Error()):
 		if s.name == checkAdmission {
-			return refusal(err.Error())
+			return refusalOf(err)
 		}
-		return d.blame(checkAdmission, refusal(err.Error()))
+		return d.blame(checkAdmission, refusalOf(err))
 	}
 	return failed(err.Error(), "Fix this cause, and run doctor again. On a slow cluster, raise --timeout.")
 }

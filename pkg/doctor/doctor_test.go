@@ -38,7 +38,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/doctor/doctortest"
 )
 
-// cluster imitates what the API of a platform shows. test/install runs doctor on a real cluster, with real sandboxes.
+// cluster imitates what the API of a platform shows. test/suites/doctor runs doctor on a real cluster.
 type cluster struct {
 	version      string
 	groups       []string

@@ -96,9 +96,13 @@ func (t *trial) diagnose(ctx context.Context, claim *v1alpha1.SandboxAcquireStat
 	case claim.Reason == v1alpha1.ReasonEgressNotIsolated:
 		return t.blame(checkIsolation, failed(claim.Message, isolationRemedy)), true, nil
 	}
+	if why := t.volume.provisionerRefusal(events.Items); why != "" && claim.Reason == v1alpha1.ReasonWaitingForStorage {
+		t.volume.refused = true
+		return failed(lifecycle.Unprovisioned+": "+why, storageRemedy), true, nil
+	}
 	message := cmp.Or(claim.Message, "no replica of the server has handled the claim")
 	ignored := slices.IndexFunc(events.Items, func(event corev1.Event) bool { return event.Reason == "ExternalProvisioning" })
-	if unscheduled && ignored >= 0 && !isUnprovisioned(message) { // a provisioner that does not run reports no failure
+	if unscheduled && ignored >= 0 { // a provisioner that does not run reports no failure
 		return failed(message+": "+events.Items[ignored].Message, storageRemedy), false, nil
 	}
 	ofPods := slices.DeleteFunc(events.Items, func(event corev1.Event) bool {
@@ -109,7 +113,7 @@ func (t *trial) diagnose(ctx context.Context, claim *v1alpha1.SandboxAcquireStat
 	}
 	remedy := cmp.Or(startRemedies[claim.Reason],
 		"Fix this cause. The server's log may say more: kubectl logs -n "+systemNamespace+" -l "+labelName+"="+serverName)
-	return failed(message, remedy), claim.Phase == v1alpha1.PhaseFailed || isUnprovisioned(message), nil
+	return failed(message, remedy), claim.Phase == v1alpha1.PhaseFailed, nil
 }
 
 // images runs only if no earlier check has met an image that cannot be pulled.

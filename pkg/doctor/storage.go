@@ -5,12 +5,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -84,7 +84,7 @@ func (t *trial) storage(ctx context.Context) (Check, error) {
 		return skipped("StorageClass %[1]s would retain the test's volume; to accept that, give --storage-class=%[1]s", class.Name), nil
 	}
 	shared, err := t.tryVolume(ctx, class.Name, corev1.ReadWriteMany)
-	if err != nil || !isUnprovisioned(shared.Message) {
+	if err != nil || !t.volume.refused {
 		return shared, err
 	}
 	err = t.Objects.DeleteAllOf(ctx, &v1alpha1.SandboxClaim{}, client.InNamespace(t.namespace), client.MatchingFields{"spec.sessionID": withVolume})
@@ -98,11 +98,19 @@ func (t *trial) storage(ctx context.Context) (Check, error) {
 	if check.Result == Passed {
 		check.Warning = "It refuses ReadWriteMany, which is a Workspace's default: set spec.storage.accessModes to [ReadWriteOnce] in each Workspace."
 	}
-	check.Message, _, _ = strings.Cut(check.Message, ". "+lifecycle.RepairStorage) // that advice is about a Workspace, and doctor has none
 	return check, err
 }
 
-func isUnprovisioned(message string) bool { return strings.HasPrefix(message, lifecycle.Unprovisioned) }
+type trialVolume struct {
+	uid     types.UID
+	refused bool
+}
+
+// provisionerRefusal returns the provisioner's words if these Events say that it has refused the volume.
+func (v trialVolume) provisionerRefusal(events []corev1.Event) string {
+	others := func(event corev1.Event) bool { return event.InvolvedObject.UID != v.uid }
+	return lifecycle.ProvisionerRefusal(slices.DeleteFunc(slices.Clone(events), others))
+}
 
 func (t *trial) tryVolume(ctx context.Context, class string, mode corev1.PersistentVolumeAccessMode) (Check, error) {
 	volume := &corev1.PersistentVolumeClaim{ObjectMeta: t.meta(lifecycle.VolumeName(t.namespace)), Spec: corev1.PersistentVolumeClaimSpec{
@@ -113,6 +121,7 @@ func (t *trial) tryVolume(ctx context.Context, class string, mode corev1.Persist
 	if err := t.Objects.Create(ctx, volume); err != nil {
 		return Check{}, err
 	}
+	t.volume = trialVolume{uid: volume.UID}
 	sandbox, check, err := t.start(ctx, withVolume)
 	if sandbox == nil {
 		return check, err

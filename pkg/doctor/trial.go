@@ -43,6 +43,8 @@ type trial struct {
 	first *v1alpha1.Sandbox
 	// tunnel leads to the gateway, if a command has worked through that.
 	tunnel *tunnel
+	// volume is the workspace volume that is being tried.
+	volume trialVolume
 }
 
 // class returns what doctor's classes have in common.

@@ -86,11 +86,20 @@ func AwaitedStorage(format string, args ...any) Storage {
 // slowProvisioner matches the errors of a CSI driver that is still working on a volume.
 var slowProvisioner = regexp.MustCompile(`code = (DeadlineExceeded|Aborted|Unavailable|Canceled)\b`)
 
-// A VolumeFailure that waiting will not cure begins with Unprovisioned. Unless the volume is shared, RepairStorage follows the provisioner's own words.
+// Parts of the message for a volume that its provisioner has refused.
 const (
 	Unprovisioned = "the workspace volume cannot be provisioned"
 	RepairStorage = "Repair the StorageClass"
 )
+
+// ProvisionerRefusal returns the last warning among a volume's Events, unless waiting may cure it.
+func ProvisionerRefusal(events []corev1.Event) string {
+	warning := LastWarning(events)
+	if slowProvisioner.MatchString(warning) {
+		return ""
+	}
+	return strings.TrimSuffix(Clip(warning, 400), ".")
+}
 
 // VolumeFailure explains why a workspace volume is not provisioned, by its Events. It returns "" if they have no warning.
 func VolumeFailure(volume *corev1.PersistentVolumeClaim, events []corev1.Event) string {
@@ -98,7 +107,8 @@ func VolumeFailure(volume *corev1.PersistentVolumeClaim, events []corev1.Event) 
 	if warning == "" {
 		return ""
 	}
-	if slowProvisioner.MatchString(warning) {
+	refusal := ProvisionerRefusal(events)
+	if refusal == "" {
 		return "the workspace volume is not provisioned yet: " + Clip(warning, 400)
 	}
 	remedy := RepairStorage + ", or name another in the Workspace's spec.storage.storageClass and"
@@ -107,5 +117,5 @@ func VolumeFailure(volume *corev1.PersistentVolumeClaim, events []corev1.Event) 
 			"or name a storageClass for shared files. Then"
 	}
 	return fmt.Sprintf("%s: %s. %s delete PersistentVolumeClaim %s and this claim",
-		Unprovisioned, strings.TrimSuffix(Clip(warning, 400), "."), remedy, volume.Name)
+		Unprovisioned, refusal, remedy, volume.Name)
 }

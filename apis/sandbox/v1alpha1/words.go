@@ -274,7 +274,15 @@ const (
 	ConditionTokenReady           = "TokenReady"           // the reason says how the agent gets its token, or why it gets none.
 	ConditionTTLClamped           = "TTLClamped"           // true if the ttl was capped by a maxSessionTTL. Its reason has the same name.
 	ConditionSovereigntyViolation = "SovereigntyViolation" // true if the session violates the SovereigntyPolicy; the message names each violation.
+
+	// ConditionSecretsDeleted is true once the Secrets of an ended session have been deleted. Its reason has the same
+	// name.
+	ConditionSecretsDeleted = "SecretsDeleted"
 )
+
+// StatusCauseWebhookFailed is the reason of an entry in an error's details.causes if the sandbox server, and not
+// kube-apiserver, has failed to call an admission webhook. The entry's message is the name of the webhook.
+const StatusCauseWebhookFailed = "WebhookFailed"
 
 // Reasons of an AgentSession's Ready condition until it ends. While its pod is starting, the reason is that of its Sandbox.
 const (

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/klog/v2"
 	"k8s.io/utils/ptr"
@@ -16,9 +17,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/usage"
 )
-
-// cleanedUp is TokenReady's message once an ended session has no Secrets, so that a new leader does not delete those of thousands again.
-const cleanedUp = "the session has ended, and no Secret holds a token of it"
 
 // cleanUp removes what the stored status no longer allows. The pod comes first, because all else may have to wait for others.
 func (p *pass) cleanUp(ctx context.Context) error {
@@ -58,14 +56,24 @@ func (p *pass) stopPod(ctx context.Context) error {
 
 func (p *pass) deleteSecrets(ctx context.Context) error {
 	s := p.session
-	if s.Status.StartedAt == nil || agentsession.InClaimMode(s) || agentsession.TokenReady(s).Message == cleanedUp {
+	if s.Status.StartedAt == nil || agentsession.InClaimMode(s) || secretsDeleted(s) {
 		return nil
 	}
 	if err := p.DeleteSecrets(ctx, s.Namespace, p.secretNames()...); err != nil {
 		return err
 	}
-	agentsession.SetCondition(s, v1alpha1.ConditionTokenReady, false, v1alpha1.ReasonWithdrawn, cleanedUp, p.Now)
+	agentsession.SetCondition(s, v1alpha1.ConditionTokenReady, false, v1alpha1.ReasonWithdrawn,
+		"the session has ended, and no Secret holds a token of it", p.Now)
+	agentsession.SetCondition(s, v1alpha1.ConditionSecretsDeleted, true, v1alpha1.ConditionSecretsDeleted, "", p.Now)
 	return nil
+}
+
+// secretsDeleted keeps a new leader from deleting the Secrets of thousands of ended sessions again. Up to format 4,
+// only a message recorded the deletion. This copy of it must stay as it is, even if today's is reworded.
+func secretsDeleted(s *v1alpha1.AgentSession) bool {
+	const format4Message = "the session has ended, and no Secret holds a token of it"
+	return apimeta.IsStatusConditionTrue(s.Status.Conditions, v1alpha1.ConditionSecretsDeleted) ||
+		agentsession.TokenReady(s).Message == format4Message
 }
 
 // deleteSandbox waits until the pod has gone, which so gets the grace that the session's end allows.

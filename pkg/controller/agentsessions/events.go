@@ -54,12 +54,27 @@ func (p *pass) tell(revocation agentsession.Revocation) {
 	if was.SandboxName != is.SandboxName {
 		p.event(corev1.EventTypeNormal, reasonSandboxCreated, "the session uses Sandbox "+is.SandboxName)
 	}
-	mentions := func(c metav1.Condition) bool { return strings.HasPrefix(c.Message, revocation.String()) }
-	if revocation.Exists() && !slices.ContainsFunc(was.Conditions, mentions) && slices.ContainsFunc(is.Conditions, mentions) && is.Outcome == nil {
+	if revocation.Exists() && is.Outcome == nil && newlyRevoked(was.Conditions, is.Conditions, revocation) {
 		p.event(corev1.EventTypeWarning, v1alpha1.ReasonRevoked, revocation.String())
 	}
 	p.tellReady(p.before, p.session)
 	p.tellPhase(was, is)
+}
+
+// newlyRevoked reports whether the conditions show this revocation for the first time.
+func newlyRevoked(was, is []metav1.Condition, by agentsession.Revocation) bool {
+	caused := false
+	for _, c := range is {
+		suspended := c.Reason == v1alpha1.ReasonSuspendRequested && by.Action == v1alpha1.RevocationSuspend
+		if !suspended && c.Reason != v1alpha1.ReasonBlocked {
+			continue
+		}
+		if slices.ContainsFunc(was, func(old metav1.Condition) bool { return old.Message == c.Message }) {
+			return false
+		}
+		caused = true
+	}
+	return caused
 }
 
 // tellReady records an Event and the time that it took, if the agent has begun to run.

@@ -105,6 +105,25 @@ func TestSecrets_DeletedBeforeThePodStarts_AreWrittenAgain(t *testing.T) {
 	assert.Contains(t, w.events(), "!SandboxFailed")
 }
 
+func TestSecrets_OfAnEndedSession_AreDeletedOnce(t *testing.T) {
+	w := newWorld(t)
+	w.run()
+	w.Now.Step(time.Hour)
+	assert.False(t, secretsDeleted(w.session("a")))
+	w.expect("a", "Completed Expired")
+	assert.Empty(t, w.files())
+
+	reworded := w.session("a")
+	agentsession.SetNoToken(reworded, v1alpha1.ReasonWithdrawn, "any other words", w.Now.Now())
+	assert.True(t, secretsDeleted(reworded))
+
+	format4 := &v1alpha1.AgentSession{}
+	agentsession.SetNoToken(format4, v1alpha1.ReasonWithdrawn, "the agent does not run", w.Now.Now())
+	assert.False(t, secretsDeleted(format4))
+	format4.Status.Conditions[0].Message = "the session has ended, and no Secret holds a token of it"
+	assert.True(t, secretsDeleted(format4))
+}
+
 type arrange = func(*world, *v1alpha1.AgentSession)
 
 // assertion names the Secret id. A token is its user's name, and "forged" is nobody's.
