@@ -34,7 +34,7 @@ import (
 )
 
 // world is the plugin in a namespace with the runtime my-agent, its sandbox shell, and the Bound claim a, whose pod is box-0. A test changes it before
-// it runs a command line. test/install runs the plugin against a real cluster.
+// it runs a command line. test/suites/release runs the plugin against a real cluster.
 type world struct {
 	enrolments []string // the answers to enrol
 	sandboxv1alpha1.SandboxClaimInterface

@@ -30,7 +30,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
-// newConsole has no client but Objects, so a GET that tried to touch a sandbox would panic. test/install uses the page on a real cluster.
+// newConsole has no client but Objects, so a GET that tried to touch a sandbox would panic.
+// test/suites/coding-agent uses the page on a real cluster.
 func newConsole(t *testing.T, listError func(client.ObjectList) error, objects ...client.Object) *Console {
 	scheme := runtime.NewScheme()
 	require.NoError(t, errors.Join(v1alpha1.AddToScheme(scheme), omniav1alpha1.AddToScheme(scheme)))

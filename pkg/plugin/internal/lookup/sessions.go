@@ -27,13 +27,13 @@ func ClaimOrSession(ctx context.Context, c *cluster.Client,
 	if err == nil {
 		return claim, nil, nil
 	}
-	switch ofSession := c.Get(ctx, name, session); {
-	case ofSession == nil:
+	switch sessionErr := c.Get(ctx, name, session); {
+	case sessionErr == nil:
 		return nil, session, nil
-	case apimeta.IsNoMatchError(ofSession):
+	case apimeta.IsNoMatchError(sessionErr):
 		return nil, nil, err
 	default:
-		return nil, nil, errors.Join(err, ofSession)
+		return nil, nil, errors.Join(err, sessionErr)
 	}
 }
 

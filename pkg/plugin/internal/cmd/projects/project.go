@@ -61,3 +61,13 @@ func projectNames(ctx context.Context, c *cluster.Client) (names []string, err e
 	}
 	return names, err
 }
+
+func conflictPolicy(force, keepBoth bool) v1alpha1.ConflictPolicy {
+	switch {
+	case force:
+		return v1alpha1.ConflictsOverwrite
+	case keepBoth:
+		return v1alpha1.ConflictsKeepBoth
+	}
+	return v1alpha1.ConflictsRefuse
+}

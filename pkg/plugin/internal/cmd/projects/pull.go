@@ -75,7 +75,7 @@ func (o *pullOptions) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	progress.Show("")
-	changes, err := pull.Apply(o.policy())
+	changes, err := pull.Apply(conflictPolicy(o.force, o.keepBoth))
 	counts := map[string]int32{}
 	for _, change := range changes {
 		counts[change.Action]++
@@ -96,14 +96,4 @@ func (o *pullOptions) run(cmd *cobra.Command, args []string) error {
 		fmt.Fprintf(o.ErrOut, "Git ignores the new file %q. To commit or push it, use git add --force.\n", at)
 	}
 	return err
-}
-
-func (o *pullOptions) policy() v1alpha1.ConflictPolicy {
-	switch {
-	case o.force:
-		return v1alpha1.ConflictsOverwrite
-	case o.keepBoth:
-		return v1alpha1.ConflictsKeepBoth
-	}
-	return v1alpha1.ConflictsRefuse
 }

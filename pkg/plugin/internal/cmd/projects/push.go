@@ -68,7 +68,8 @@ func (o *pushOptions) run(cmd *cobra.Command, args []string) error {
 		return nil
 	}
 	progress.Show(fmt.Sprintf("Changed files: %d", len(push.Changes)))
-	status, err := o.cluster.Sandboxes(o.timeout).Push(ctx, name, v1alpha1.PromotionOptions{Conflicts: o.policy()},
+	options := v1alpha1.PromotionOptions{Conflicts: conflictPolicy(o.force, false)}
+	status, err := o.cluster.Sandboxes(o.timeout).Push(ctx, name, options,
 		sandboxclient.Exchange{Send: push.Send, Receive: push.Receive},
 		sandboxclient.WithUID(project.UID), showProgress(progress))
 	progress.Show("")
@@ -86,11 +87,4 @@ func (o *pushOptions) run(cmd *cobra.Command, args []string) error {
 	}
 	o.printChanges(status)
 	return errors.Join(o.printOutcome(status, o.cluster.Namespace, false), push.Record())
-}
-
-func (o *pushOptions) policy() v1alpha1.ConflictPolicy {
-	if o.force {
-		return v1alpha1.ConflictsOverwrite
-	}
-	return v1alpha1.ConflictsRefuse
 }

@@ -29,9 +29,9 @@ var viewHeaders = []string{"Content-Type", "Connection", "Upgrade", "Sec-Websock
 
 // showView serves the view at a path that other users of this machine, and other sites, cannot guess.
 func (o *enrolOptions) showView(status v1alpha1.SandboxEnrolStatus, listener net.Listener) (stop func(), err error) {
-	server, _, ofURL := rest.DefaultServerUrlFor(o.cluster.Config)
-	transport, ofTransport := rest.TransportFor(o.cluster.Config)
-	if err := errors.Join(ofURL, ofTransport); err != nil {
+	server, _, urlErr := rest.DefaultServerUrlFor(o.cluster.Config)
+	transport, transportErr := rest.TransportFor(o.cluster.Config)
+	if err := errors.Join(urlErr, transportErr); err != nil {
 		return nil, err
 	}
 	secret := "/" + rand.Text() + "/"
