@@ -105,6 +105,103 @@ linters:
               desc: the core knows no format that clients speak
             - pkg: github.com/altairalabs/omnia-sandboxes/pkg/gateway/upstream
               desc: the core knows no format that clients speak
+        plugin-commands:
+          list-mode: lax
+          files:
+            - "**/pkg/plugin/internal/**"
+          deny:
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cmd
+              desc: only pkg/plugin imports a group of commands; what groups share gets a package of its own
+        # Only a program itself imports its packages. pkg/README.md lists them, and those that programs share.
+        only-for-the-server:
+          list-mode: lax
+          files:
+            - "!$test"
+            - "!**/{hack,test}/**"
+            - "!**/cmd/sandbox-apiserver/**"
+            - "!**/registry/**"
+            - "!**/pkg/{agentsession,apiserver,broker,controller,delegation,dockerfile,etcd,interned,keys/keystore}/**"
+            - "!**/pkg/{leadership,metrics,neighbours,podendpoint,policyparams,portproxy,servingcert}/**"
+            - "!**/pkg/{sessions,snapshotstore,spans,storeguard,usage}/**"
+          deny:
+            - pkg: github.com/altairalabs/omnia-sandboxes/registry
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/agentsession
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/apiserver
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/broker
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/controller
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/delegation
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/dockerfile
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/etcd
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/interned
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/leadership
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/metrics
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/neighbours
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/podendpoint
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/policyparams
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/portproxy
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/servingcert
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/sessions
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/snapshotstore
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/spans
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/storeguard
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/usage
+        # The plugin runs a gateway on the user's machine.
+        only-for-the-gateway:
+          list-mode: lax
+          files:
+            - "!$test"
+            - "!**/{hack,test}/**"
+            - "!**/cmd/sandbox-gateway/**"
+            - "!**/pkg/gateway/**"
+            - "!**/pkg/{plugin,doctor}/**"
+          allow:
+            - github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview
+          deny:
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/gateway
+        only-for-the-plugin:
+          list-mode: lax
+          files:
+            - "!$test"
+            - "!**/{hack,test}/**"
+            - "!**/cmd/kubectl-sandbox/**"
+            - "!**/pkg/{plugin,doctor}/**"
+          deny:
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/plugin
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/doctor
+        only-for-the-tools:
+          list-mode: lax
+          files:
+            - "!$test"
+            - "!**/{hack,test}/**"
+            - "!**/cmd/sandbox-tools/**"
+            - "!**/internal/gitbaseline/**"
+            - "!**/pkg/{toolserver,files,merge,wrapper}/**"
+          allow:
+            - github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema
+          deny:
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/toolserver
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/files$
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/merge
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/wrapper
+        only-for-the-egress-proxy:
+          list-mode: lax
+          files:
+            - "!$test"
+            - "!**/{hack,test}/**"
+            - "!**/cmd/sandbox-egress/**"
+            - "!**/pkg/egress/**"
+          deny:
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/egress$
+        only-for-the-browser:
+          list-mode: lax
+          files:
+            - "!$test"
+            - "!**/{hack,test}/**"
+            - "!**/cmd/sandbox-browser/**"
+            - "!**/pkg/browser/**"
+          deny:
+            - pkg: github.com/altairalabs/omnia-sandboxes/pkg/browser$
         product:
           list-mode: lax
           files:

@@ -1,8 +1,3 @@
-// Package lifecycle decides which claims get a sandbox (places.go), what an acquire does next (acquire.go), in which phase a Sandbox is
-// (assess.go), how an enrolment stands (enrolment.go), when a claim expires or sleeps (expiry.go, sleep.go), and whether the sandboxes of a ToolRegistry can work (registry.go). For workspaces it decides
-// which volume a namespace has (storage.go), which directory a Sandbox gets (workspace.go), what is promoted (promotion.go), and when records and
-// files go (sweep.go, files.go). All of it is pure: the callers gather the facts and the time, and carry out what is decided here. The package
-// refuses to read or write anything itself.
 package lifecycle
 
 import (
