@@ -85,6 +85,7 @@ type SandboxAcquireStatus struct {
 	Token              string
 	RenewalToken       string
 	PodAddresses       map[string]string
+	UseID              string
 	ToolPort           string
 	Plan               *SandboxPlan
 }
@@ -126,6 +127,7 @@ type SandboxTouchStatus struct {
 	LastUsedAt        *metav1.MicroTime
 	RenewAfterSeconds int32
 	PodAddresses      map[string]string
+	UseID             string
 	LastDisruption    *Disruption
 	Link              *PreviewLink
 	Suspending        bool

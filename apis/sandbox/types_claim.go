@@ -105,6 +105,7 @@ type SandboxClaimStatus struct {
 	Addresses          map[string]string
 	SandboxName        string
 	SandboxUID         types.UID
+	Reuses             int32
 	QueuedAt           *metav1.MicroTime
 	BoundAt            *metav1.MicroTime
 	WokenAt            *metav1.MicroTime

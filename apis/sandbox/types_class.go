@@ -60,6 +60,7 @@ type SandboxClassSpec struct {
 	Ports             []ClassPort
 	ToolServer        *ToolServer
 	GatewayOnly       bool
+	Reuse             bool
 	Readiness         *Readiness
 	Filesystem        *Filesystem
 	SuspendIdle       bool

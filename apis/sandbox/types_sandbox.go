@@ -32,6 +32,7 @@ type SandboxSpec struct {
 	Workspace                     *SandboxWorkspace
 	Egress                        *SandboxEgress
 	ClaimRef                      *ClaimReference
+	Reuses                        int32
 	AgentRef                      *AgentReference
 	Agent                         *SandboxAgent
 	Enrolment                     *SandboxEnrolment
@@ -67,8 +68,20 @@ type SandboxStatus struct {
 	ReadyAt        *metav1.MicroTime
 	Restarts       *int32
 	Restored       *RestoredContainer
+	FreedAt        *metav1.MicroTime
+	Use            *SandboxUse
 	LastDisruption *Disruption
 	Conditions     []metav1.Condition
+}
+
+type SandboxUse struct {
+	Number        int32
+	PodUID        types.UID
+	ContainerID   string
+	ImageID       string
+	MemoryRequest int64
+	KeyID         string
+	Original      string
 }
 
 type RestoredContainer struct {

@@ -85,5 +85,6 @@ type SandboxPreview struct {
 type SandboxPreviewStatus struct {
 	Namespace      string
 	Address        string
+	UseID          string
 	PreviewAddress PreviewAddress
 }

@@ -195,6 +195,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.SandboxSpecApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxStatus"):
 		return &sandboxv1alpha1.SandboxStatusApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SandboxUse"):
+		return &sandboxv1alpha1.SandboxUseApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxWorkspace"):
 		return &sandboxv1alpha1.SandboxWorkspaceApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ScratchVolume"):

@@ -166,6 +166,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.SandboxTouch{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouch(ref),
 		v1alpha1.SandboxTouchSpec{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchSpec(ref),
 		v1alpha1.SandboxTouchStatus{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchStatus(ref),
+		v1alpha1.SandboxUse{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxUse(ref),
 		v1alpha1.SandboxWorkspace{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxWorkspace(ref),
 		v1alpha1.ScratchVolume{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_ScratchVolume(ref),
 		v1alpha1.SealedVariables{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_SealedVariables(ref),
@@ -2898,6 +2899,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 							Format:      "",
 						},
 					},
+					"reuse": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reuse keeps a pod when its claim ends, and gives it to a later claim of the same AgentRuntime with a new container and empty volumes. It requires gatewayOnly and toolServer, and rules out filesystem.workspace, readiness and further ports. A sandbox with a browser session is never reused.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 					"readiness": {
 						SchemaProps: spec.SchemaProps{
 							Description: "readiness is the sandbox's readiness probe. Defaults to a TCP connection to the first port, or to the tool server's /healthz if toolServer is set.",
@@ -5590,7 +5598,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Sandbox(ref common.ReferenceCa
 					},
 					"spec": {
 						SchemaProps: spec.SchemaProps{
-							Description: "spec defines the pod, and whom it is for. It is immutable, except for claimRef, which is set once, and the fields that control when the pod stops.",
+							Description: "spec defines the pod, and whom it is for. It is immutable, except for claimRef, reuses, and the fields that control when the pod stops.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxSpec{}.OpenAPIModelName()),
 						},
@@ -5943,6 +5951,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 									},
 								},
 							},
+						},
+					},
+					"useID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "useID is the secret that a connection to podAddresses must present first, if the class has reuse.",
+							Type:        []string{"string"},
+							Format:      "",
 						},
 					},
 					"toolPort": {
@@ -6684,6 +6699,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 							Format:      "",
 						},
 					},
+					"reuses": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reuses is how many earlier claims have used that Sandbox. It is zero unless the class has reuse.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
 					"queuedAt": {
 						SchemaProps: spec.SchemaProps{
 							Description: "queuedAt is when the claim was created. Claims are admitted in this order, with the UID as a tie-breaker.",
@@ -7119,6 +7141,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 					"gatewayOnly": {
 						SchemaProps: spec.SchemaProps{
 							Description: "gatewayOnly is for sandboxes that are reached only through the gateway or the proxy subresource. They have no Service and no EndpointSlice, and their NetworkPolicy does not admit the runtime's pods. The host in their addresses is gateway-only.invalid.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"reuse": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reuse keeps a pod when its claim ends, and gives it to a later claim of the same AgentRuntime with a new container and empty volumes. It requires gatewayOnly and toolServer, and rules out filesystem.workspace, readiness and further ports. A sandbox with a browser session is never reused.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -8389,7 +8418,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPoolStatus(ref common.R
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions include Ready, which explains what the pool is waiting for while it has too few free Sandboxes.",
+							Description: "conditions include Ready, which explains what the pool is waiting for while it has too few free Sandboxes, and ReuseUnavailable.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -8468,6 +8497,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPreviewStatus(ref commo
 					"address": {
 						SchemaProps: spec.SchemaProps{
 							Description: "address is the host:port of the pod's tool server. Connect immediately and do not cache it, because another pod may get the same IP address.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"useID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "useID is the secret that a connection to address must present first, if the class has reuse.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -9537,8 +9573,15 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSpec(ref common.Referen
 					},
 					"claimRef": {
 						SchemaProps: spec.SchemaProps{
-							Description: "claimRef names the claim that the Sandbox is bound to, and is unset while the Sandbox is free. It is set once and never changed or cleared, so a used sandbox never goes to another claim.",
+							Description: "claimRef names the claim that the Sandbox is bound to, and is unset while the Sandbox is free. Unless the class has reuse, it is set once and never changed or cleared, so a used sandbox never goes to another claim.",
 							Ref:         ref(v1alpha1.ClaimReference{}.OpenAPIModelName()),
+						},
+					},
+					"reuses": {
+						SchemaProps: spec.SchemaProps{
+							Description: "reuses is how many earlier claims have used the Sandbox. It grows by one in the write that clears claimRef.",
+							Type:        []string{"integer"},
+							Format:      "int32",
 						},
 					},
 					"agentRef": {
@@ -9678,7 +9721,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 					},
 					"readyAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "readyAt is when it was first Ready; unset if it never was.",
+							Description: "readyAt is when it was first Ready; unset if it never was. A reuse resets it.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
@@ -9693,6 +9736,18 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 						SchemaProps: spec.SchemaProps{
 							Description: "restored is the container into which the claim's snapshot was last restored; unset until the current pod has had it.",
 							Ref:         ref(v1alpha1.RestoredContainer{}.OpenAPIModelName()),
+						},
+					},
+					"freedAt": {
+						SchemaProps: spec.SchemaProps{
+							Description: "freedAt is when its previous claim ended; unset unless it has been reused.",
+							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
+						},
+					},
+					"use": {
+						SchemaProps: spec.SchemaProps{
+							Description: "use describes the last container that the server has allowed to serve. It is set only if the class has reuse.",
+							Ref:         ref(v1alpha1.SandboxUse{}.OpenAPIModelName()),
 						},
 					},
 					"lastDisruption": {
@@ -9713,7 +9768,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions include Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts, which are copied to the claim, and PodUnconfirmed, which is not.",
+							Description: "conditions include Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts, which are copied to the claim, and PodUnconfirmed and ReuseUnavailable, which are not.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -9728,7 +9783,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.RestoredContainer{}.OpenAPIModelName(), v1alpha1.SandboxExit{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
+			v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.RestoredContainer{}.OpenAPIModelName(), v1alpha1.SandboxExit{}.OpenAPIModelName(), v1alpha1.SandboxUse{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
 	}
 }
 
@@ -10248,6 +10303,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchStatus(ref common.
 							},
 						},
 					},
+					"useID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "useID is the secret that a connection to podAddresses must present first, if the class has reuse.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
 					"lastDisruption": {
 						SchemaProps: spec.SchemaProps{
 							Description: "lastDisruption is the claim's status.lastDisruption.",
@@ -10272,6 +10334,75 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchStatus(ref common.
 		},
 		Dependencies: []string{
 			v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.PreviewLink{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxUse(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxUse describes one container of a pod that can be reused.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"number": {
+						SchemaProps: spec.SchemaProps{
+							Description: "number is the Sandbox's spec.reuses at the time. If it is lower now, the container is an earlier claim's.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"podUID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "podUID is the UID of its pod.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"containerID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "containerID is the ID that the kubelet reports for it.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"imageID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "imageID is the ID of the image with which the pod started.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"memoryRequest": {
+						SchemaProps: spec.SchemaProps{
+							Description: "memoryRequest is its memory request in bytes. The server lowers that by one to have the container replaced.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"keyID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "keyID names the server's key from which the secret ID of the use is derived.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"original": {
+						SchemaProps: spec.SchemaProps{
+							Description: "original describes the new pod's volumes and files in /etc, in a format that only its tool server reads. It is empty if the pod cannot be cleaned.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"number", "podUID", "containerID", "imageID", "memoryRequest", "keyID"},
+			},
+		},
 	}
 }
 

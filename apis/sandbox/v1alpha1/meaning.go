@@ -71,6 +71,15 @@ func (s *Sandbox) IsFor(claim metav1.Object) bool {
 	return s.Spec.ClaimRef != nil && s.Spec.ClaimRef.UID == claim.GetUID()
 }
 
+// Reusable reports whether the Sandbox's pod is built so that it can serve several claims in turn.
+func (s *Sandbox) Reusable() bool {
+	hasBrowserSession := s.Spec.Egress != nil && len(s.Spec.Egress.Sessions) > 0 // as with any perUser Connection
+	return s.Spec.Class.Reuse && s.Spec.Workspace == nil && !s.RunsOnce() && !hasBrowserSession
+}
+
+// Unclean reports whether the Sandbox's pod may still have the processes or files of an earlier claim.
+func (s *Sandbox) Unclean() bool { return s.Status.Use != nil && s.Status.Use.Number != s.Spec.Reuses }
+
 // Mounted is what a claim mounts, whichever of its two fields says so.
 func (s *SandboxClaimSpec) Mounted() SandboxMount {
 	mount := ptr.Deref(s.Mount, SandboxMount{})

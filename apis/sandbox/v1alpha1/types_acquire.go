@@ -299,6 +299,9 @@ type SandboxAcquireStatus struct {
 	// opened at once. It may be set for a request made through the gateway that created the claim or waited for it.
 	// +optional
 	PodAddresses map[string]string `json:"podAddresses,omitempty"`
+	// useID is the secret that a connection to podAddresses must present first, if the class has reuse.
+	// +optional
+	UseID string `json:"useID,omitempty"`
 	// toolPort is the name of the tool server's port. It is set together with podAddresses, if the class has toolServer.
 	// +optional
 	ToolPort string `json:"toolPort,omitempty"`
@@ -397,6 +400,9 @@ type SandboxTouchStatus struct {
 	// them, because another pod may get the same IP address.
 	// +optional
 	PodAddresses map[string]string `json:"podAddresses,omitempty"`
+	// useID is the secret that a connection to podAddresses must present first, if the class has reuse.
+	// +optional
+	UseID string `json:"useID,omitempty"`
 	// lastDisruption is the claim's status.lastDisruption.
 	// +optional
 	LastDisruption *Disruption `json:"lastDisruption,omitempty"`

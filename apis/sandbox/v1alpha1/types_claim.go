@@ -258,6 +258,9 @@ type SandboxClaimStatus struct {
 	// sandboxUID distinguishes that Sandbox from an earlier one of the same name.
 	// +optional
 	SandboxUID types.UID `json:"sandboxUID,omitempty"`
+	// reuses is how many earlier claims have used that Sandbox. It is zero unless the class has reuse.
+	// +optional
+	Reuses int32 `json:"reuses,omitempty"`
 	// queuedAt is when the claim was created. Claims are admitted in this order, with the UID as a tie-breaker.
 	// +optional
 	// +k8s:opaqueType

@@ -169,6 +169,11 @@ type SandboxClassSpec struct {
 	// gateway-only.invalid.
 	// +optional
 	GatewayOnly bool `json:"gatewayOnly,omitempty"`
+	// reuse keeps a pod when its claim ends, and gives it to a later claim of the same AgentRuntime with a new
+	// container and empty volumes. It requires gatewayOnly and toolServer, and rules out filesystem.workspace,
+	// readiness and further ports. A sandbox with a browser session is never reused.
+	// +optional
+	Reuse bool `json:"reuse,omitempty"`
 	// readiness is the sandbox's readiness probe. Defaults to a TCP connection to the first port, or to the tool server's /healthz
 	// if toolServer is set.
 	// +optional

@@ -84,7 +84,8 @@ type SandboxPoolStatus struct {
 	// selector selects the pods of the pool's Sandboxes, including those that have since been bound to claims.
 	// +optional
 	Selector string `json:"selector,omitempty"`
-	// conditions include Ready, which explains what the pool is waiting for while it has too few free Sandboxes.
+	// conditions include Ready, which explains what the pool is waiting for while it has too few free Sandboxes,
+	// and ReuseUnavailable.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

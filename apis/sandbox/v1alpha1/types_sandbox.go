@@ -22,7 +22,7 @@ type Sandbox struct {
 	// +k8s:opaqueType
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec defines the pod, and whom it is for. It is immutable, except for claimRef, which is set once, and the fields that
+	// spec defines the pod, and whom it is for. It is immutable, except for claimRef, reuses, and the fields that
 	// control when the pod stops.
 	Spec SandboxSpec `json:"spec"`
 	// status is the observed state of the Sandbox.
@@ -73,11 +73,14 @@ type SandboxSpec struct {
 	// +optional
 	// +k8s:opaqueType
 	Egress *SandboxEgress `json:"egress,omitempty"`
-	// claimRef names the claim that the Sandbox is bound to, and is unset while the Sandbox is free. It is set once and never
-	// changed or cleared, so a used sandbox never goes to another claim.
+	// claimRef names the claim that the Sandbox is bound to, and is unset while the Sandbox is free. Unless the class
+	// has reuse, it is set once and never changed or cleared, so a used sandbox never goes to another claim.
 	// +optional
 	// +k8s:optional
 	ClaimRef *ClaimReference `json:"claimRef,omitempty"`
+	// reuses is how many earlier claims have used the Sandbox. It grows by one in the write that clears claimRef.
+	// +optional
+	Reuses int32 `json:"reuses,omitempty"`
 	// agentRef names the Agent whose session the Sandbox runs. It is set instead of agentRuntimeRef, sandbox and classRef. Such a
 	// Sandbox has no Service, accepts no connections, and runs its pod only once.
 	// +optional
@@ -167,7 +170,7 @@ type SandboxStatus struct {
 	// egressAddress is the address at which its pod expects the egress proxy; unset if it has no Connections.
 	// +optional
 	EgressAddress string `json:"egressAddress,omitempty"`
-	// readyAt is when it was first Ready; unset if it never was.
+	// readyAt is when it was first Ready; unset if it never was. A reuse resets it.
 	// +optional
 	// +k8s:opaqueType
 	ReadyAt *metav1.MicroTime `json:"readyAt,omitempty"`
@@ -178,12 +181,20 @@ type SandboxStatus struct {
 	// +optional
 	// +k8s:opaqueType
 	Restored *RestoredContainer `json:"restored,omitempty"`
+	// freedAt is when its previous claim ended; unset unless it has been reused.
+	// +optional
+	// +k8s:opaqueType
+	FreedAt *metav1.MicroTime `json:"freedAt,omitempty"`
+	// use describes the last container that the server has allowed to serve. It is set only if the class has reuse.
+	// +optional
+	// +k8s:opaqueType
+	Use *SandboxUse `json:"use,omitempty"`
 	// lastDisruption is the most recent loss of its processes or files since it was bound to its claim.
 	// +optional
 	// +k8s:opaqueType
 	LastDisruption *Disruption `json:"lastDisruption,omitempty"`
 	// conditions include Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts, which are copied to the claim, and
-	// PodUnconfirmed, which is not.
+	// PodUnconfirmed and ReuseUnavailable, which are not.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -191,6 +202,26 @@ type SandboxStatus struct {
 	// +patchMergeKey=type
 	// +k8s:eachVal=+k8s:opaqueType
 	Conditions []metav1.Condition `json:"conditions,omitempty" patchStrategy:"merge" patchMergeKey:"type"`
+}
+
+// SandboxUse describes one container of a pod that can be reused.
+type SandboxUse struct {
+	// number is the Sandbox's spec.reuses at the time. If it is lower now, the container is an earlier claim's.
+	Number int32 `json:"number"`
+	// podUID is the UID of its pod.
+	PodUID types.UID `json:"podUID"`
+	// containerID is the ID that the kubelet reports for it.
+	ContainerID string `json:"containerID"`
+	// imageID is the ID of the image with which the pod started.
+	ImageID string `json:"imageID"`
+	// memoryRequest is its memory request in bytes. The server lowers that by one to have the container replaced.
+	MemoryRequest int64 `json:"memoryRequest"`
+	// keyID names the server's key from which the secret ID of the use is derived.
+	KeyID string `json:"keyID"`
+	// original describes the new pod's volumes and files in /etc, in a format that only its tool server reads. It is
+	// empty if the pod cannot be cleaned.
+	// +optional
+	Original string `json:"original,omitempty"`
 }
 
 // RestoredContainer identifies one run of a sandbox's container.

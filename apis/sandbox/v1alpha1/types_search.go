@@ -205,6 +205,9 @@ type SandboxPreviewStatus struct {
 	// same IP address.
 	// +optional
 	Address string `json:"address,omitempty"`
+	// useID is the secret that a connection to address must present first, if the class has reuse.
+	// +optional
+	UseID string `json:"useID,omitempty"`
 	// previewAddress is the class's toolServer.previewAddress.
 	// +optional
 	PreviewAddress PreviewAddress `json:"previewAddress,omitempty"`

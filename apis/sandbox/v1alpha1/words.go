@@ -82,6 +82,9 @@ const (
 	// ConditionImageMissing is true on a Sandbox while its node does not find the image, or does not find or trust its
 	// registry. After 45 seconds its reason changes from ImagePullBackOff to ImageNotFound.
 	ConditionImageMissing = "ImageMissing"
+	// ConditionReuseUnavailable is true on a Sandbox, and on its pool, if the class has reuse but the cluster does not
+	// allow it. Each claim then gets a new pod.
+	ConditionReuseUnavailable = "ReuseUnavailable"
 )
 
 // Reasons of the EgressResolved condition.
@@ -139,6 +142,7 @@ const (
 	ReasonEgressNotIsolated     = "EgressNotIsolated"     // the sandbox's NetworkPolicy is not enforced, so its program is not started.
 	ReasonAwaitingVariables     = "AwaitingVariables"     // only in an acquire's response: the pod is ready, but has not received its variables yet.
 	ReasonResumeFailed          = "ResumeFailed"          // the suspension's snapshot cannot be restored, so the claim is suspended again.
+	ReasonCleaning              = "Cleaning"              // the pod of an earlier claim is being prepared for reuse.
 	ReasonRestoring             = "Restoring"             // the claim's snapshot is being restored, or waits for the store.
 	ReasonSuspended             = "Suspended"             // the sandbox is suspended, and has no pod until it is acquired again.
 	ReasonCeilingReached        = "CeilingReached"        // Queued: the runtime has reached its maxConcurrent.

@@ -729,6 +729,11 @@ func (in SandboxTouchStatus) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxUse) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxUse"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in SandboxWorkspace) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.SandboxWorkspace"
 }

@@ -3040,6 +3040,7 @@ func Validate_SandboxClaimStatus(
 	// field SandboxClaimStatus.Addresses has no validation
 	// field SandboxClaimStatus.SandboxName has no validation
 	// field SandboxClaimStatus.SandboxUID has no validation
+	// field SandboxClaimStatus.Reuses has no validation
 	// field SandboxClaimStatus.QueuedAt has no validation
 	// field SandboxClaimStatus.BoundAt has no validation
 	// field SandboxClaimStatus.WokenAt has no validation
@@ -3485,6 +3486,7 @@ func Validate_SandboxClassSpec(
 	}
 
 	// field SandboxClassSpec.GatewayOnly has no validation
+	// field SandboxClassSpec.Reuse has no validation
 
 	{ // field SandboxClassSpec.Readiness
 		fn := func(
@@ -4223,6 +4225,7 @@ func Validate_SandboxSpec(
 		errs = append(errs, fn(fldPath.Child("claimRef"), obj.ClaimRef, oldVal, oldObj != nil)...)
 	}
 
+	// field SandboxSpec.Reuses has no validation
 	// field SandboxSpec.AgentRef has no validation
 	// field SandboxSpec.Agent has no validation
 	// field SandboxSpec.Enrolment has no validation
@@ -4309,6 +4312,8 @@ func Validate_SandboxStatus(
 	// field SandboxStatus.ReadyAt has no validation
 	// field SandboxStatus.Restarts has no validation
 	// field SandboxStatus.Restored has no validation
+	// field SandboxStatus.FreedAt has no validation
+	// field SandboxStatus.Use has no validation
 	// field SandboxStatus.LastDisruption has no validation
 	// field SandboxStatus.Conditions has no validation
 	return errs

@@ -99,6 +99,7 @@ func validateClassSpec(spec *sandbox.SandboxClassSpec, at *field.Path) field.Err
 		errs = append(errs, validateToolServer(spec, at)...)
 	}
 	errs = append(errs, validateToolsVolume(spec, at)...)
+	errs = append(errs, validateReuse(spec, at.Child("reuse"))...)
 	if spec.SuspendIdle && !hasWorkspace(spec) && !spec.Snapshots {
 		errs = append(errs, field.Forbidden(at.Child("suspendIdle"),
 			"no file would survive a suspension: set snapshots to true, add filesystem.workspace or drop suspendIdle"))

@@ -14,12 +14,16 @@ func ValidateSandbox(box *sandbox.Sandbox) field.ErrorList {
 	return validateMeta(&box.ObjectMeta, true, apivalidation.NameIsDNS1035Label)
 }
 
-// ValidateSandboxUpdate checks a changed Sandbox: its claim may be set once, and it may be suspended and resumed.
+// ValidateSandboxUpdate checks a changed Sandbox: its claim may be set once for each use, and it may be suspended and
+// resumed.
 func ValidateSandboxUpdate(box, old *sandbox.Sandbox) field.ErrorList {
 	errs := validateMetaUpdate(&box.ObjectMeta, &old.ObjectMeta)
 	next, before := box.Spec, old.Spec
 	if before.ClaimRef == nil {
 		next.ClaimRef, next.ShutdownTime = nil, nil
+	}
+	if before.Class.Reuse && before.ClaimRef != nil && next.ClaimRef == nil && next.Reuses == before.Reuses+1 {
+		next.ClaimRef, next.Reuses = before.ClaimRef, before.Reuses
 	}
 	next.OperatingMode, next.TerminationGracePeriodSeconds = before.OperatingMode, before.TerminationGracePeriodSeconds
 	if !apiequality.Semantic.DeepEqual(next, before) {

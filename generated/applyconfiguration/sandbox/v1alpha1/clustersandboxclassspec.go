@@ -170,6 +170,14 @@ func (b *ClusterSandboxClassSpecApplyConfiguration) WithGatewayOnly(value bool) 
 	return b
 }
 
+// WithReuse sets the Reuse field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Reuse field is set to the value of the last call.
+func (b *ClusterSandboxClassSpecApplyConfiguration) WithReuse(value bool) *ClusterSandboxClassSpecApplyConfiguration {
+	b.SandboxClassSpecApplyConfiguration.Reuse = &value
+	return b
+}
+
 // WithReadiness sets the Readiness field in the declarative configuration to the given value
 // and returns the receiver, so that objects can be built by chaining "With" function invocations.
 // If called multiple times, the Readiness field is set to the value of the last call.

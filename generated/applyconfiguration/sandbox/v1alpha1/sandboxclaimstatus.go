@@ -27,6 +27,8 @@ type SandboxClaimStatusApplyConfiguration struct {
 	SandboxName *string `json:"sandboxName,omitempty"`
 	// sandboxUID distinguishes that Sandbox from an earlier one of the same name.
 	SandboxUID *types.UID `json:"sandboxUID,omitempty"`
+	// reuses is how many earlier claims have used that Sandbox. It is zero unless the class has reuse.
+	Reuses *int32 `json:"reuses,omitempty"`
 	// queuedAt is when the claim was created. Claims are admitted in this order, with the UID as a tie-breaker.
 	QueuedAt *v1.MicroTime `json:"queuedAt,omitempty"`
 	// boundAt is when the claim first became Bound; unset if it never was.
@@ -134,6 +136,14 @@ func (b *SandboxClaimStatusApplyConfiguration) WithSandboxName(value string) *Sa
 // If called multiple times, the SandboxUID field is set to the value of the last call.
 func (b *SandboxClaimStatusApplyConfiguration) WithSandboxUID(value types.UID) *SandboxClaimStatusApplyConfiguration {
 	b.SandboxUID = &value
+	return b
+}
+
+// WithReuses sets the Reuses field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Reuses field is set to the value of the last call.
+func (b *SandboxClaimStatusApplyConfiguration) WithReuses(value int32) *SandboxClaimStatusApplyConfiguration {
+	b.Reuses = &value
 	return b
 }
 

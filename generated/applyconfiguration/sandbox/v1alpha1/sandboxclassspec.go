@@ -64,6 +64,10 @@ type SandboxClassSpecApplyConfiguration struct {
 	// and no EndpointSlice, and their NetworkPolicy does not admit the runtime's pods. The host in their addresses is
 	// gateway-only.invalid.
 	GatewayOnly *bool `json:"gatewayOnly,omitempty"`
+	// reuse keeps a pod when its claim ends, and gives it to a later claim of the same AgentRuntime with a new
+	// container and empty volumes. It requires gatewayOnly and toolServer, and rules out filesystem.workspace,
+	// readiness and further ports. A sandbox with a browser session is never reused.
+	Reuse *bool `json:"reuse,omitempty"`
 	// readiness is the sandbox's readiness probe. Defaults to a TCP connection to the first port, or to the tool server's /healthz
 	// if toolServer is set.
 	Readiness *ReadinessApplyConfiguration `json:"readiness,omitempty"`
@@ -248,6 +252,14 @@ func (b *SandboxClassSpecApplyConfiguration) WithToolServer(value *ToolServerApp
 // If called multiple times, the GatewayOnly field is set to the value of the last call.
 func (b *SandboxClassSpecApplyConfiguration) WithGatewayOnly(value bool) *SandboxClassSpecApplyConfiguration {
 	b.GatewayOnly = &value
+	return b
+}
+
+// WithReuse sets the Reuse field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Reuse field is set to the value of the last call.
+func (b *SandboxClassSpecApplyConfiguration) WithReuse(value bool) *SandboxClassSpecApplyConfiguration {
+	b.Reuse = &value
 	return b
 }
 

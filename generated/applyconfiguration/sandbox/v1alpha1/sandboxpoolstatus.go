@@ -22,7 +22,8 @@ type SandboxPoolStatusApplyConfiguration struct {
 	Failures *int32 `json:"failures,omitempty"`
 	// selector selects the pods of the pool's Sandboxes, including those that have since been bound to claims.
 	Selector *string `json:"selector,omitempty"`
-	// conditions include Ready, which explains what the pool is waiting for while it has too few free Sandboxes.
+	// conditions include Ready, which explains what the pool is waiting for while it has too few free Sandboxes,
+	// and ReuseUnavailable.
 	Conditions []v1.ConditionApplyConfiguration `json:"conditions,omitempty"`
 }
 

@@ -33,9 +33,11 @@ type SandboxSpecApplyConfiguration struct {
 	Workspace *SandboxWorkspaceApplyConfiguration `json:"workspace,omitempty"`
 	// egress holds the Sandbox's Connections. It is unset if there are none.
 	Egress *SandboxEgressApplyConfiguration `json:"egress,omitempty"`
-	// claimRef names the claim that the Sandbox is bound to, and is unset while the Sandbox is free. It is set once and never
-	// changed or cleared, so a used sandbox never goes to another claim.
+	// claimRef names the claim that the Sandbox is bound to, and is unset while the Sandbox is free. Unless the class
+	// has reuse, it is set once and never changed or cleared, so a used sandbox never goes to another claim.
 	ClaimRef *ClaimReferenceApplyConfiguration `json:"claimRef,omitempty"`
+	// reuses is how many earlier claims have used the Sandbox. It grows by one in the write that clears claimRef.
+	Reuses *int32 `json:"reuses,omitempty"`
 	// agentRef names the Agent whose session the Sandbox runs. It is set instead of agentRuntimeRef, sandbox and classRef. Such a
 	// Sandbox has no Service, accepts no connections, and runs its pod only once.
 	AgentRef *AgentReferenceApplyConfiguration `json:"agentRef,omitempty"`
@@ -129,6 +131,14 @@ func (b *SandboxSpecApplyConfiguration) WithEgress(value *SandboxEgressApplyConf
 // If called multiple times, the ClaimRef field is set to the value of the last call.
 func (b *SandboxSpecApplyConfiguration) WithClaimRef(value *ClaimReferenceApplyConfiguration) *SandboxSpecApplyConfiguration {
 	b.ClaimRef = value
+	return b
+}
+
+// WithReuses sets the Reuses field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Reuses field is set to the value of the last call.
+func (b *SandboxSpecApplyConfiguration) WithReuses(value int32) *SandboxSpecApplyConfiguration {
+	b.Reuses = &value
 	return b
 }
 

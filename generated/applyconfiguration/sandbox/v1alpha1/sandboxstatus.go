@@ -36,16 +36,20 @@ type SandboxStatusApplyConfiguration struct {
 	PodIPs []string `json:"podIPs,omitempty"`
 	// egressAddress is the address at which its pod expects the egress proxy; unset if it has no Connections.
 	EgressAddress *string `json:"egressAddress,omitempty"`
-	// readyAt is when it was first Ready; unset if it never was.
+	// readyAt is when it was first Ready; unset if it never was. A reuse resets it.
 	ReadyAt *v1.MicroTime `json:"readyAt,omitempty"`
 	// restarts is how many times the current pod's container has been restarted. It is unset until that pod has been ready.
 	Restarts *int32 `json:"restarts,omitempty"`
 	// restored is the container into which the claim's snapshot was last restored; unset until the current pod has had it.
 	Restored *RestoredContainerApplyConfiguration `json:"restored,omitempty"`
+	// freedAt is when its previous claim ended; unset unless it has been reused.
+	FreedAt *v1.MicroTime `json:"freedAt,omitempty"`
+	// use describes the last container that the server has allowed to serve. It is set only if the class has reuse.
+	Use *SandboxUseApplyConfiguration `json:"use,omitempty"`
 	// lastDisruption is the most recent loss of its processes or files since it was bound to its claim.
 	LastDisruption *DisruptionApplyConfiguration `json:"lastDisruption,omitempty"`
 	// conditions include Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts, which are copied to the claim, and
-	// PodUnconfirmed, which is not.
+	// PodUnconfirmed and ReuseUnavailable, which are not.
 	Conditions []metav1.ConditionApplyConfiguration `json:"conditions,omitempty"`
 }
 
@@ -156,6 +160,22 @@ func (b *SandboxStatusApplyConfiguration) WithRestarts(value int32) *SandboxStat
 // If called multiple times, the Restored field is set to the value of the last call.
 func (b *SandboxStatusApplyConfiguration) WithRestored(value *RestoredContainerApplyConfiguration) *SandboxStatusApplyConfiguration {
 	b.Restored = value
+	return b
+}
+
+// WithFreedAt sets the FreedAt field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the FreedAt field is set to the value of the last call.
+func (b *SandboxStatusApplyConfiguration) WithFreedAt(value v1.MicroTime) *SandboxStatusApplyConfiguration {
+	b.FreedAt = &value
+	return b
+}
+
+// WithUse sets the Use field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Use field is set to the value of the last call.
+func (b *SandboxStatusApplyConfiguration) WithUse(value *SandboxUseApplyConfiguration) *SandboxStatusApplyConfiguration {
+	b.Use = value
 	return b
 }
 
