@@ -25,8 +25,9 @@ const usage = `usage: sandbox-tools serve [--addr=:PORT] [--workdir=DIR] [--shel
                            [--max-output-bytes=N] [--max-saved-bytes=N] [--await-variables] [--canary=ADDRESS [--control-hash=HEX]]
                            [--disk=DIR [--disk-limit=N]] [--full-root [--user=NAME] [--uid=N] [--sudo]]
                            [--snapshots=UID [--snapshot-volume=DIR]... [--await-snapshot]]
+                           [--reuse=KEY [--reuse-volume=DIR]...]
        sandbox-tools add-user --to=DIR [--name=NAME] [--home=DIR] [--report=FILE]
-       sandbox-tools exec -- COMMAND [ARG...]
+       sandbox-tools exec [--use=N] -- COMMAND [ARG...]
        sandbox-tools prepare [--install=DIR] [--volume=DIR --task=JSON]
                              [--canary=ADDRESS [--only-report] [--control=ADDRESS|--proxy=ADDRESS --ca-fingerprint=BASE64 --bundle=DIR]]
                              [--server=URL [--grant=DIR] [--session=CONNECTION=FILE]...]
@@ -56,6 +57,7 @@ func main() {
 	case "add-user":
 		run = addUserCommand(flags)
 	case "exec":
+		flags.Func("use", "refuse unless a reused pod still serves the use with this number", requireUse)
 		if flags.Parse(os.Args[2:]) == nil && flags.NArg() > 0 {
 			exit(notStarted, "sandbox-tools: "+toolserver.Exec(flags.Args()).Error())
 		}
@@ -77,6 +79,13 @@ func main() {
 	if err := run(); err != nil {
 		exit(1, "sandbox-tools: "+err.Error())
 	}
+}
+
+func requireUse(number string) error {
+	if err := toolserver.CheckUse(number); err != nil {
+		exit(notStarted, "sandbox-tools: "+err.Error())
+	}
+	return nil
 }
 
 func exit(code int, message string) {

@@ -49,6 +49,11 @@ func serveCommand(flags *flag.FlagSet) func() error {
 	flags.BoolVar(&o.RemoveStaleLocks, "remove-stale-locks", false,
 		"remove pid files and the locks of X servers after a snapshot has been restored")
 	flags.StringVar(&o.GitBaseline, "git-baseline", "", "folder to turn into a git repository, unless it is one")
+	flags.StringVar(&o.ReuseKey, "reuse", "", "public key of the server, whose order each container then waits for")
+	flags.Func("reuse-volume", "path of a volume to empty between claims; may be repeated", func(path string) error {
+		o.ReuseVolumes = append(o.ReuseVolumes, path)
+		return nil
+	})
 	return func() error {
 		if o.FullRoot && !isSet(flags, "workdir") {
 			o.Workdir = ""
@@ -57,9 +62,7 @@ func serveCommand(flags *flag.FlagSet) func() error {
 			if o.Canary == "" || wait.bundle == "" {
 				exit(2, "sandbox-tools: --proxy needs --canary and --bundle")
 			}
-			if err := toolserver.PrepareTrust(wait.bundle); err != nil {
-				return err
-			}
+			o.TrustFolder = wait.bundle
 			wait.canary = o.Canary
 			o.Connect = wait.connect
 		}

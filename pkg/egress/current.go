@@ -80,21 +80,36 @@ func refusalIn(ctx context.Context) *rules.Refusal {
 	return refusal
 }
 
-// awaitSource gives the sandbox that has an address.
-func (r *currentRules) awaitSource(ctx context.Context, from netip.Addr) (rules.Source, error) {
+// sourceState selects from the Sources and the Idle of a rules.Set.
+type sourceState int
+
+const (
+	activeSource sourceState = 1 << iota
+	idleSource
+)
+
+// awaitSource returns the sandbox that has an address, once it is in one of these states.
+func (r *currentRules) awaitSource(ctx context.Context, from netip.Addr, in sourceState) (rules.Source, error) {
 	for deadline := time.Now().Add(sourceWait); ; {
 		r.mu.Lock()
-		source, known := r.set.Sources[from]
+		source, isActive := r.set.Sources[from]
+		idle, isIdle := r.set.Idle[from]
 		changed := r.changed
 		r.mu.Unlock()
-		if known {
+		switch {
+		case isActive && in&activeSource != 0:
 			return source, nil
+		case isIdle && in&idleSource != 0:
+			return idle, nil
 		}
 		select {
 		case <-changed:
 			continue
 		case <-time.After(time.Until(deadline)):
 		case <-ctx.Done():
+		}
+		if isIdle {
+			return idle, rules.Revoked.Refuse("the sandbox has no claim")
 		}
 		return source, rules.UnknownSource.Refuse("%s is not the address of a sandbox of this proxy: "+
 			"if it is a node's address, turn off kube-proxy's masqueradeAll", from)

@@ -53,6 +53,8 @@ type Proxy struct {
 	transports                                transports
 	memory                                    memory
 	connections, multiplexed, requests, dials counter
+	// clients has each open *client as a key.
+	clients sync.Map
 	// server reads the requests of all connections: plain ones, and those whose TLS the proxy has ended.
 	server *http.Server
 }
@@ -115,7 +117,11 @@ func (p *Proxy) admit(c *client) error {
 	if !p.connections.take(c.address, maxConnections) {
 		return rules.TooManyRequests.Refuse("a sandbox may have at most %d connections: close some", maxConnections)
 	}
-	context.AfterFunc(c.open, func() { p.connections.give(c.address) })
+	p.clients.Store(c, nil)
+	context.AfterFunc(c.open, func() {
+		p.clients.Delete(c)
+		p.connections.give(c.address)
+	})
 	return p.memory.hold(c, connectionCost)
 }
 
@@ -158,8 +164,14 @@ func (p *Proxy) route(w http.ResponseWriter, r *http.Request, c *client, e *entr
 		return rules.TooManyRequests.Refuse("a sandbox may have at most %d concurrent requests: wait until some have finished", maxRequests)
 	}
 	defer p.requests.give(c.address)
-	if e.source, err = p.rules.awaitSource(r.Context(), c.address); err != nil {
+	if c.target.Host == "" && r.Method != http.MethodConnect && r.Host == trust.Host {
+		return p.serveOwn(w, r, c, e)
+	}
+	if e.source, err = p.rules.awaitSource(r.Context(), c.address, activeSource); err != nil {
 		return err
+	}
+	if refusal := refusalIn(c.open); refusal != nil { // the connection was closed during the wait
+		return refusal
 	}
 	switch {
 	case c.target.Host != "":
@@ -169,14 +181,33 @@ func (p *Proxy) route(w http.ResponseWriter, r *http.Request, c *client, e *entr
 		return p.forward(w, r, c.target, e)
 	case r.Method == http.MethodConnect:
 		return p.connect(w, r, c, e)
-	case r.Host == trust.Host:
-		return trust.Serve(w, p.Authority, p.rules.get().Connections)
 	}
 	target, err := rules.ParseTarget(strings.TrimSuffix(r.Host, ":80"), 0)
 	if err != nil {
 		return err
 	}
 	return p.forward(w, r, target, e)
+}
+
+// serveOwn serves the requests with which a pod prepares for a claim.
+func (p *Proxy) serveOwn(w http.ResponseWriter, r *http.Request, c *client, e *entry) (err error) {
+	if r.URL.Path != trust.IdlePath {
+		if e.source, err = p.rules.awaitSource(r.Context(), c.address, activeSource|idleSource); err != nil {
+			return err
+		}
+		return trust.Serve(w, p.Authority, p.rules.get().Connections)
+	}
+	if e.source, err = p.rules.awaitSource(r.Context(), c.address, idleSource); err != nil {
+		return err
+	}
+	// A request of the earlier claim may be waiting for the pod to become a source again.
+	for key := range p.clients.Range {
+		if other := key.(*client); other != c && other.address == c.address {
+			other.closeFor(rules.Revoked.Refuse("the sandbox has ended"))
+		}
+	}
+	w.WriteHeader(http.StatusNoContent)
+	return nil
 }
 
 // counter counts what each address has open. The zero value is empty.

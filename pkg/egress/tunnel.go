@@ -66,7 +66,7 @@ func (p *Proxy) openTunnel(c *client, e *entry) (err error) {
 	if err := c.readTarget(); err != nil {
 		return err
 	}
-	if e.source, err = p.rules.awaitSource(c.open, c.address); err != nil {
+	if e.source, err = p.rules.awaitSource(c.open, c.address, activeSource); err != nil {
 		return err
 	}
 	connection, err := p.connectionFor(c.target, e)

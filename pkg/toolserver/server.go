@@ -1,7 +1,8 @@
 // Package toolserver serves commands, files and code as the first process of any image: over MCP for models, and through package front for programs.
 //
 // It is not a jail and does not ask who calls: the pod is the jail, and its NetworkPolicy says who may call. With full
-// root it only refuses the pod's own processes. It imports nothing of Kubernetes, because every sandbox gets a copy.
+// root it only refuses the pod's own processes, and with reuse the callers of earlier claims. It imports nothing of
+// Kubernetes, because every sandbox gets a copy.
 package toolserver
 
 import (
@@ -22,6 +23,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/gitbaseline"
+	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/graceful"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
@@ -90,6 +92,12 @@ type Options struct {
 	RemoveStaleLocks bool
 	// GitBaseline is the folder with a copy of a project, if that is to become a git repository.
 	GitBaseline string
+	// TrustFolder is passed to PrepareTrust, if it is set.
+	TrustFolder string
+	// ReuseKey is set in a pod that serves several claims in turn. It verifies the API server's orders.
+	ReuseKey string
+	// ReuseVolumes are emptied between those claims.
+	ReuseVolumes []string
 }
 
 type server struct {
@@ -127,6 +135,26 @@ type server struct {
 // apt for root.
 func (o Options) Run(ctx context.Context) error {
 	process.ReserveThreads()
+	if o.ReuseKey == "" {
+		return o.serve(ctx, nil, 0)
+	}
+	if os.Getpid() != 1 {
+		return errors.New("--reuse empties /dev/shm and the volumes: run it as the first process of a container")
+	}
+	guard, use, err := o.awaitOrder(ctx)
+	if err != nil || ctx.Err() != nil {
+		return err
+	}
+	return o.serve(ctx, guard, use)
+}
+
+// serve takes a nil guard in a pod that is not reusable.
+func (o Options) serve(ctx context.Context, guard *poduse.Guard, use int32) error {
+	if o.TrustFolder != "" {
+		if err := PrepareTrust(o.TrustFolder); err != nil {
+			return err
+		}
+	}
 	s, err := newServer(o)
 	if err != nil {
 		return err
@@ -140,6 +168,9 @@ func (o Options) Run(ctx context.Context) error {
 		go func() { debug.SetMemoryLimit(softMemoryLimit + s.snapshots.List()) }()
 	}
 	web := &http.Server{Handler: s.handler(ctx), ReadHeaderTimeout: 10 * time.Second}
+	if guard != nil {
+		guard.Protect(web)
+	}
 	if o.FullRoot {
 		local, err := callers.FindLocal(os.Getenv(nodeAddressesVariable))
 		if err != nil {
@@ -153,6 +184,11 @@ func (o Options) Run(ctx context.Context) error {
 	if o.GitBaseline != "" { // only now, because git is the image's program
 		if err := gitbaseline.Create(ctx, *s.runner, o.GitBaseline); err != nil {
 			log.Printf("%s gets no git repository: %q", o.GitBaseline, err)
+		}
+	}
+	if guard != nil {
+		if err := announceUse(use); err != nil {
+			return err
 		}
 	}
 	listener, err := o.listen()

@@ -38,6 +38,8 @@ type Set struct {
 	Version     string                `json:"version"`
 	Connections []Connection          `json:"connections"`
 	Sources     map[netip.Addr]Source `json:"sources"`
+	// Idle are reusable pods that serve no claim. They reach no host, but may fetch the proxy's certificate.
+	Idle map[netip.Addr]Source `json:"idle,omitempty"`
 }
 
 // Source is a sandbox that may use the proxy. A free one has no claim and no session.

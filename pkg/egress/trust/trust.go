@@ -32,6 +32,8 @@ import (
 const (
 	// Host is the host of the request for the offer. It has one label, so no Connection can name it.
 	Host = "egress-proxy"
+	// IdlePath is the path of AwaitIdle's request to that host.
+	IdlePath = "/idle"
 	// BundleFile has the trusted certificates as PEM, and JavaFile as a PKCS #12 store without a password.
 	BundleFile, JavaFile = "ca-bundle.crt", "ca-bundle.p12"
 	// AptFile has apt's settings, because no variable names its certificates.
@@ -76,13 +78,7 @@ func Serve(w io.Writer, authority *keys.Authority, connections []rules.Connectio
 
 // Fetch gives the certificates that the proxy at host:port offers, if the key of its authority has this fingerprint.
 func Fetch(ctx context.Context, proxy, fingerprint string) ([]*x509.Certificate, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+proxy, nil)
-	if err != nil {
-		return nil, err
-	}
-	request.Host, request.Close = Host, true
-	direct := &http.Transport{DialContext: (&net.Dialer{Timeout: time.Second}).DialContext}
-	response, err := (&http.Client{Transport: direct, Timeout: fetchTimeout}).Do(request)
+	response, err := ask(ctx, "http://"+proxy)
 	if err != nil {
 		return nil, err
 	}
@@ -96,6 +92,29 @@ func Fetch(ctx context.Context, proxy, fingerprint string) ([]*x509.Certificate,
 		return nil, fmt.Errorf("%s: %.500s", response.Status, bytes.TrimSpace(text))
 	}
 	return o.verify(fingerprint)
+}
+
+// AwaitIdle returns once the replica of a proxy at host:port allows this pod no host, and has closed its connections.
+func AwaitIdle(ctx context.Context, proxy string) error {
+	response, err := ask(ctx, "http://"+proxy+IdlePath)
+	if err != nil {
+		return err
+	}
+	_ = response.Body.Close()
+	if response.StatusCode != http.StatusNoContent {
+		return errors.New(response.Status)
+	}
+	return nil
+}
+
+func ask(ctx context.Context, url string) (*http.Response, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return nil, err
+	}
+	request.Host, request.Close = Host, true
+	direct := &http.Transport{DialContext: (&net.Dialer{Timeout: time.Second}).DialContext}
+	return (&http.Client{Transport: direct, Timeout: fetchTimeout}).Do(request)
 }
 
 func (o *offer) verify(fingerprint string) ([]*x509.Certificate, error) {

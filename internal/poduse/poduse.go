@@ -1,0 +1,43 @@
+// Package poduse is the protocol that keeps the claims of a reused pod apart. It imports nothing from Kubernetes,
+// because the tool server needs it.
+//
+// A tool server in such a pod serves nothing until the server sends it an Order, which gives it a secret ID. It then
+// serves only connections whose first request presents that ID. No connection outlives a container, so a caller of an
+// earlier claim is refused before it has sent anything.
+package poduse
+
+const (
+	path            = "/use"
+	idHeader        = "Omnia-Use"
+	nonceHeader     = "Omnia-Use-Nonce"
+	signatureHeader = "Omnia-Use-Signature"
+
+	// MaxOriginal is the size limit of Report.Original.
+	MaxOriginal = 64 << 10
+	maxMessage  = 4 * MaxOriginal
+)
+
+// Order lets one container serve. The server signs it, because an earlier container knows all that it was sent.
+type Order struct {
+	// Nonce was chosen by the container, so that no other accepts the order.
+	Nonce string `json:"nonce"`
+	// Number is how many claims have used the Sandbox before.
+	Number int32  `json:"number"`
+	ID     string `json:"id"`
+	// Record asks the container of a new pod for its Report.
+	Record bool `json:"record,omitempty"`
+	// Restore is the Original of that report, if the container must clean up after an earlier claim.
+	Restore string `json:"restore,omitempty"`
+	// Proxies are the replicas of the pod's egress proxy, which must confirm that the earlier claim has ended.
+	Proxies []string `json:"proxies,omitempty"`
+}
+
+// Report is the response to an Order.
+type Report struct {
+	// Original describes the parts of a new pod that outlive its containers.
+	Original string `json:"original,omitempty"`
+	// Uncleanable is why there is no Original. The pod still serves its first claim.
+	Uncleanable string `json:"uncleanable,omitempty"`
+	// Failure is why the container will never serve this use.
+	Failure string `json:"failure,omitempty"`
+}
