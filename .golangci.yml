@@ -34,6 +34,7 @@ linters:
             - "**/pkg/mounts/**"
             - "**/pkg/connections/**"
             - "**/pkg/agentsession/**"
+            - "**/internal/reuse/**"
           deny:
             - pkg: k8s.io/client-go
               desc: lifecycle, mounts, hostobjects and explain are pure; whoever calls them reads and writes
@@ -245,7 +246,7 @@ linters:
       - zz_generated
     rules:
       # The clock is forbidden where decisions are pure, and nowhere else.
-      - path-except: ^pkg/(lifecycle|hostobjects|explain|mounts|connections|agentsession)/
+      - path-except: ^(pkg/(lifecycle|hostobjects|explain|mounts|connections|agentsession)|internal/reuse)/
         linters: [forbidigo]
 formatters:
   enable:

@@ -12,6 +12,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/imageid"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
@@ -209,7 +210,8 @@ func HasOtherImage(pod *corev1.Pod) bool {
 // StartAnnotations returns those of a pod's annotations that ObservePod and HasOtherImage still need.
 func StartAnnotations(pod *corev1.Pod) map[string]string {
 	out := map[string]string{}
-	if pod.Annotations[annotationGated] != "" && !PodReady(pod) {
+	mayStillWait := !PodReady(pod) || pod.Annotations[reuse.AnnotationKey] != "" // a reusable pod has no probe
+	if pod.Annotations[annotationGated] != "" && mayStillWait {
 		out[annotationGated] = "true"
 	}
 	if HasOtherImage(pod) {

@@ -17,6 +17,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 )
 
 const (
@@ -323,7 +324,8 @@ func Limits(class *v1alpha1.SandboxClassSpec) corev1.ResourceList {
 // A Sandbox whose tool server has answered is Ready before the kubelet reports its pod so.
 func Serves(s *v1alpha1.Sandbox, pod *corev1.Pod) bool {
 	ready := PodReady(pod) || s.Status.Phase == v1alpha1.SandboxReady && ToolServerAddress(s, pod) != ""
-	return OwnerOf(s, pod) == Own && ready && pod.DeletionTimestamp == nil && pod.Status.PodIP != "" && !pod.Spec.HostNetwork
+	return OwnerOf(s, pod) == Own && ready && pod.DeletionTimestamp == nil && pod.Status.PodIP != "" &&
+		!pod.Spec.HostNetwork && reuse.Serves(s, pod)
 }
 
 // HasLabels says whether an existing object has the labels that it was built with.

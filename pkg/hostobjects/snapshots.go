@@ -7,6 +7,7 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 )
@@ -58,7 +59,7 @@ func fromSnapshotStore(class *v1alpha1.SandboxClassSpec, serverNamespace string)
 func SnapshotTarget(s *v1alpha1.Sandbox, pod *corev1.Pod) (snapshotapi.Pod, lifecycle.ContainerImage, bool) {
 	image := lifecycle.ContainerImage{ID: sandboxStatus(pod).ImageID}
 	runs := SandboxRuns(pod) && pod.DeletionTimestamp == nil && !PodEnded(pod) && image.ID != ""
-	if !runs || OwnerOf(s, pod) != Own || pod.Status.PodIP == "" || pod.Spec.HostNetwork {
+	if !runs || OwnerOf(s, pod) != Own || pod.Status.PodIP == "" || pod.Spec.HostNetwork || !reuse.Serves(s, pod) {
 		return snapshotapi.Pod{}, image, false
 	}
 	for _, c := range pod.Spec.Containers {

@@ -5,7 +5,7 @@
 //
 //   - Acquire: acquire.go, admission.go, session.go, wait.go, reuse.go, registry.go, enrolment.go
 //   - The spec of a Sandbox: resolve.go, settings.go, choices.go, fullroot.go
-//   - Capacity and pools: places.go, pools.go, poolshares.go, stock.go, free.go
+//   - Capacity and pools: places.go, pools.go, poolshares.go, stock.go, free.go, reusedpods.go
 //   - Phases and conditions: assess.go, status.go, pull.go, scheduling.go, disruption.go, settled.go
 //   - Network isolation: isolation.go, enforcement.go
 //   - Expiry and suspension: expiry.go, release.go, stop.go, sleep.go, suspension.go

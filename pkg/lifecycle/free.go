@@ -14,6 +14,7 @@ func IsFree(s *v1alpha1.Sandbox) bool { return s.Spec.ClaimRef == nil && s.Delet
 func Fits(s *v1alpha1.Sandbox, want *v1alpha1.SandboxSpec) bool {
 	have := s.Spec
 	have.PoolName, have.ClaimRef, have.ToolsImage, have.ShutdownTime = want.PoolName, want.ClaimRef, want.ToolsImage, want.ShutdownTime
+	have.Reuses = want.Reuses
 	if have.Workspace != nil && want.Workspace != nil && want.Workspace.ClaimName == "" {
 		have.Workspace = have.Workspace.DeepCopy()
 		have.Workspace.WorkspaceVolume = v1alpha1.WorkspaceVolume{}

@@ -100,6 +100,8 @@ type Decision struct {
 	Delete []*v1alpha1.Sandbox
 	// CreateVolume is the Workspace whose volume must be created, because a claim or a pool waits for it; nil if there is none.
 	CreateVolume *omniav1alpha1.Workspace
+	// Recheck is after how long to decide again about reused Sandboxes; zero if there is no need.
+	Recheck time.Duration
 }
 
 // missingVolume returns the Workspace whose volume the decision waits for, if the server may create that volume.
@@ -119,6 +121,9 @@ type Placement struct {
 	Sandbox *v1alpha1.Sandbox     // the claim gets this one, which exists; nil if it gets none of these. If it is free, it must be bound first
 	Create  *v1alpha1.SandboxSpec // the claim gets a new Sandbox with this spec; nil if it gets none
 	Wake    bool                  // Sandbox is set to run, after the claim was written
+	Leaves  *v1alpha1.Sandbox     // the claim gives this one up for Sandbox, and loses nothing by that
+
+	reserves bool // the claim gets a Sandbox once that is clean
 }
 
 // Admitted says whether a claim was given a sandbox. The limits of its session no longer apply to it, even if its Sandbox is replaced.
@@ -156,29 +161,41 @@ func (p Places) Decide() Decision {
 	p.countSettled(session, waiting)
 	slices.SortFunc(waiting, comesBefore)
 	out.Placements = make([]Placement, 0, len(waiting))
+	p.unblock(bound, free, &out)
+	ending, soon := p.ending(), p.aboutToBeFree()
 	lacking := 0 // places, for claims
 	for _, claim := range waiting {
 		placement := Placement{Claim: claim, Sandbox: bound[claim.UID], Verdict: creating()}
 		if placement.Sandbox == nil {
 			placement = p.decide(claim, session, free, room)
 		} else if wantsPlace(claim, placement.Sandbox) {
-			placement = p.wake(claim, placement.Sandbox, room)
+			placement = p.wake(claim, placement.Sandbox, free, room)
+		}
+		if p.awaitsHandover(placement, soon) {
+			out.recheckAfter(time.Second) // no event reports that the pod is discarded instead
+			continue
 		}
 		if placement.Create != nil || placement.Wake {
 			room--
 		}
-		if placement.Verdict.Reason == v1alpha1.ReasonCeilingReached {
+		if placement.Verdict.Reason == v1alpha1.ReasonCeilingReached && !placement.reserves {
 			lacking++
+			if lacking > room+ending+len(out.Delete) { // or later claims could pass a reused pod on for ever
+				out.Delete = append(out.Delete, free.dropUsed()...)
+			}
 		}
 		out.Placements = append(out.Placements, placement)
 	}
-	out.Delete = append(out.Delete, free.drop(lacking-room-p.ending()-len(out.Delete))...)
-	roomSoon := max(room+p.ending()+len(out.Delete), 0)
+	out.Delete = append(out.Delete, free.drop(lacking-room-ending-len(out.Delete))...)
+	roomSoon := max(room+ending+len(out.Delete), 0)
 	if lacking > 0 {
 		room, roomSoon = 0, 0
 	}
 	out.Pools = p.planPools(free, room, roomSoon)
-	out.Delete = append(out.Delete, free.free...)
+	for i := range out.Pools {
+		out.Pools[i].Delete = p.linger(out.Pools[i].Delete, &out)
+	}
+	out.Delete = append(out.Delete, p.linger(free.free, &out)...)
 	out.CreateVolume = p.missingVolume(out)
 	return out
 }
@@ -190,11 +207,15 @@ const endingTime = time.Minute
 func (p Places) ending() int {
 	count := 0
 	for _, s := range p.Sandboxes {
-		if s.DeletionTimestamp != nil && p.Now.Sub(s.DeletionTimestamp.Time) < endingTime {
+		if p.isEnding(s) {
 			count++
 		}
 	}
 	return count
+}
+
+func (p Places) isEnding(s *v1alpha1.Sandbox) bool {
+	return s.DeletionTimestamp != nil && p.Now.Sub(s.DeletionTimestamp.Time) < endingTime
 }
 
 // Surplus gives the oldest Failed claims beyond MaxWaiting. They are deleted before they expire.
@@ -258,7 +279,9 @@ func (p Places) resolve(class *v1alpha1.SandboxClassSpec, request Request) (*v1a
 // another. Then the one that the claim names is its own, and the other is extra.
 func (p Places) bound() (byClaim map[types.UID]*v1alpha1.Sandbox, extra []*v1alpha1.Sandbox) {
 	isNamed := func(s *v1alpha1.Sandbox) bool {
-		return slices.ContainsFunc(p.Claims, func(claim *v1alpha1.SandboxClaim) bool { return claim.Status.SandboxName == s.Name })
+		return slices.ContainsFunc(p.Claims, func(claim *v1alpha1.SandboxClaim) bool {
+			return claim.Status.SandboxName == s.Name && s.IsFor(claim)
+		})
 	}
 	byClaim = make(map[types.UID]*v1alpha1.Sandbox, len(p.Sandboxes))
 	for _, s := range p.Sandboxes {
@@ -266,7 +289,7 @@ func (p Places) bound() (byClaim map[types.UID]*v1alpha1.Sandbox, extra []*v1alp
 			continue
 		}
 		if other := byClaim[s.Spec.ClaimRef.UID]; other != nil {
-			if isNamed(other) || s.DeletionTimestamp != nil {
+			if isNamed(other) && other.DeletionTimestamp == nil || s.DeletionTimestamp != nil {
 				s, other = other, s
 			}
 			if other.DeletionTimestamp == nil {

@@ -12,6 +12,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
 )
@@ -157,7 +158,9 @@ func (p Places) planPools(free *stock, room, roomSoon int) []PoolPlan {
 		} else {
 			oldest[sandbox] = pool.Object.Name
 		}
-		held[i] = free.remove(func(s *v1alpha1.Sandbox) bool { return s.Spec.PoolName == pool.Object.Name })
+		held[i] = free.remove(func(s *v1alpha1.Sandbox) bool {
+			return s.Spec.PoolName == pool.Object.Name || wasUsed(s) && pool.Wanted != nil && upToDate(s, pool.Wanted)
+		})
 	}
 	limits := p.poolLimits(pools, held, roomSoon)
 	plans := make([]PoolPlan, 0, len(pools))
@@ -205,6 +208,9 @@ func (p Places) planPool(pool Pool, free []*v1alpha1.Sandbox, room, limit int) P
 	case *failures > 0, !p.hasWorked(pool.Wanted, time.Time{}): // so a class that cannot work costs one Sandbox at a time
 		create = max(1-len(has.starting), 0)
 	}
+	if lasting := max(missing-p.expectedBack(&plan), 0); create > lasting {
+		create, plan.pauses = lasting, true
+	}
 	if wait := pool.refillsAfter(p.Now); create > 0 && room > 0 && wait > 0 {
 		create, plan.pauses = 0, true
 		plan.recheckAfter(wait)
@@ -214,10 +220,11 @@ func (p Places) planPool(pool Pool, free []*v1alpha1.Sandbox, room, limit int) P
 	spare := min(max(size-len(has.ready)-(create-plan.Create), 0), len(has.outdated))
 	plan.Delete = append(plan.Delete, has.outdated[spare:]...)
 	for _, s := range has.starting {
-		plan.recheckAfter(s.CreationTimestamp.Add(freeStartTimeout).Sub(p.Now))
+		plan.recheckAfter(reuse.FreedAt(s).Add(freeStartTimeout).Sub(p.Now))
 	}
 	has.ready = has.ready[:min(len(has.ready), limit)] // the others are being deleted
 	plan.report(p, has, len(free), create > plan.Create || size < plan.Target)
+	plan.reportReuse(has.ready)
 	return plan
 }
 

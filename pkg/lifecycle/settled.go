@@ -49,7 +49,7 @@ func (p *Places) SetAsideSettled() {
 }
 
 func isSettled(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) bool {
-	return claim.Status.Phase == v1alpha1.PhaseBound && claim.DeletionTimestamp == nil &&
+	return claim.Status.Phase == v1alpha1.PhaseBound && claim.DeletionTimestamp == nil && !Ends(claim) &&
 		claim.Status.SandboxName == s.Name && s.DeletionTimestamp == nil && !s.Suspends()
 }
 

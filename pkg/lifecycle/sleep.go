@@ -139,11 +139,14 @@ func suspendsAtEnd(claim *v1alpha1.SandboxClaim) bool {
 }
 
 // wake decides about a claim whose Sandbox is at rest, and is asked for. It never fails the claim, because the files would end with it.
-func (p Places) wake(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, room int) Placement {
-	switch {
-	case p.Runtime == nil || !p.Runtime.SandboxesEnabled():
+func (p Places) wake(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, free *stock, room int) Placement {
+	if p.Runtime == nil || !p.Runtime.SandboxesEnabled() {
 		return Placement{Claim: claim, Verdict: suspended("first set spec.sandbox.enabled of its AgentRuntime to true")}
-	case room <= 0:
+	}
+	if placement, moved := move(claim, s, free); moved {
+		return placement
+	}
+	if room <= 0 {
 		return Placement{Claim: claim, Verdict: waitsFor(LimitConcurrent, claim, p.Runtime)}
 	}
 	return Placement{Claim: claim, Verdict: creating(), Sandbox: s, Wake: true}

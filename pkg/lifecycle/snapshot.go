@@ -142,6 +142,8 @@ type Transfer struct {
 	Warning string
 	// Steps is set when the steps of a build have ended, or its time is over.
 	Steps snapshotapi.BuildState
+	// Original is set when the container of a new, reusable pod has been opened. If it is empty, Warning says why.
+	Original string
 }
 
 // TransferFailure has a reason of the API and its message.

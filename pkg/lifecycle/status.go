@@ -73,6 +73,7 @@ func SetAssessment(s *v1alpha1.Sandbox, assessed Assessment, now time.Time) {
 // NameSandbox has the claim's status name its Sandbox, and that Sandbox's directory.
 func NameSandbox(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) {
 	claim.Status.SandboxName, claim.Status.VolumeSubPath = s.Name, SubPathOf(s)
+	claim.Status.Reuses = s.Spec.Reuses
 }
 
 // CopyIsolation gives the claim the Sandbox's conditions that say how it is isolated.

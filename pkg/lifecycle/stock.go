@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 )
 
 // freeStartTimeout is after how long a free Sandbox that was never Ready counts as failed.
@@ -31,7 +32,7 @@ func usefulnessOf(s *v1alpha1.Sandbox, now time.Time) usefulness {
 	switch {
 	case s.Status.Phase == v1alpha1.SandboxReady:
 		return usable
-	case s.Status.Phase == v1alpha1.SandboxFailed, s.Status.ReadyAt != nil, now.Sub(s.CreationTimestamp.Time) >= freeStartTimeout:
+	case s.Status.Phase == v1alpha1.SandboxFailed, s.Status.ReadyAt != nil, now.Sub(reuse.FreedAt(s)) >= freeStartTimeout:
 		return useless
 	case cannotStart.Has(v1alpha1.ReadyCondition(s.Status.Conditions).Reason):
 		return stuck
@@ -66,8 +67,23 @@ func (s *stock) take(want *v1alpha1.SandboxSpec) *v1alpha1.Sandbox {
 			return nil
 		}
 		if Fits(one, want) {
-			s.free = slices.Delete(s.free, i, i+1)
-			return one
+			return s.takeAt(i)
+		}
+	}
+	return nil
+}
+
+func (s *stock) takeAt(i int) *v1alpha1.Sandbox {
+	one := s.free[i]
+	s.free = slices.Delete(s.free, i, i+1)
+	return one
+}
+
+// dropUsed removes and returns the least useful Sandbox that a claim has used, if there is one.
+func (s *stock) dropUsed() []*v1alpha1.Sandbox {
+	for i, one := range slices.Backward(s.free) {
+		if wasUsed(one) {
+			return []*v1alpha1.Sandbox{s.takeAt(i)}
 		}
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"k8s.io/component-base/metrics/legacyregistry"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
@@ -45,11 +46,28 @@ var (
 		Help:           "Snapshots that have finished, by reason: Stored, or why they failed.",
 		StabilityLevel: metrics.ALPHA,
 	}, []string{"reason"})
+
+	// CleanedPods counts the times that a pod has become ready for another claim.
+	CleanedPods = metrics.NewCounter(&metrics.CounterOpts{
+		Namespace: "sandbox_omnia", Name: "pod_reuses_total",
+		Help:           "Times that a pod was cleaned for another claim.",
+		StabilityLevel: metrics.ALPHA,
+	})
+
+	// DiscardedPods counts the reusable pods that the server has deleted, by reuse.Reason.
+	DiscardedPods = metrics.NewCounterVec(&metrics.CounterOpts{
+		Namespace: "sandbox_omnia", Name: "pods_discarded_total",
+		Help:           "Pods of classes with reuse that were deleted instead of serving another claim, by reason.",
+		StabilityLevel: metrics.ALPHA,
+	}, []string{"reason"})
 )
 
 func init() {
-	legacyregistry.MustRegister(timeToBound, Withdrawals, Ended, Promotions, Snapshots)
+	legacyregistry.MustRegister(timeToBound, Withdrawals, Ended, Promotions, Snapshots, CleanedPods, DiscardedPods)
 	// Each series exists from the start: otherwise rate() misses its first increase.
+	for _, reason := range reuse.Reasons {
+		DiscardedPods.WithLabelValues(string(reason))
+	}
 	for _, cause := range []string{"hung_up", "session_limit", "instance_limit", "lease_expired"} {
 		Withdrawals.WithLabelValues(cause)
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
@@ -99,7 +100,8 @@ func (e *Endpoint) isLatest(ctx context.Context, namespace string, set *rules.Se
 
 // rulesOf gives what a proxy allows now. The version is a hash, so that every replica has the same.
 func (e *Endpoint) rulesOf(ctx context.Context, pod caller) *rules.Set {
-	set, boxes := &rules.Set{Sources: map[netip.Addr]rules.Source{}}, e.state.sandboxesOf(pod)
+	set := &rules.Set{Sources: map[netip.Addr]rules.Source{}, Idle: map[netip.Addr]rules.Source{}}
+	boxes := e.state.sandboxesOf(pod)
 	if len(boxes) > 0 {
 		set.Connections = connections.Rules(boxes[0].Spec.Egress, e.state.connectionsIn(pod.namespace))
 	}
@@ -107,13 +109,15 @@ func (e *Endpoint) rulesOf(ctx context.Context, pod caller) *rules.Set {
 		if s.DeletionTimestamp != nil || s.Status.Phase == v1alpha1.SandboxFailed {
 			continue
 		}
-		source := rules.Source{Sandbox: s.Name}
-		if ref := s.Spec.ClaimRef; ref != nil {
+		source, into := rules.Source{Sandbox: s.Name}, set.Sources
+		if reuse.Idle(s) {
+			into = set.Idle
+		} else if ref := s.Spec.ClaimRef; ref != nil {
 			source.Claim, source.Session = ref.Name, e.SessionOf(ctx, s.Namespace, ref.Name)
 		}
 		for _, ip := range s.Status.PodIPs {
 			if address, err := netip.ParseAddr(ip); err == nil {
-				set.Sources[address] = source
+				into[address] = source
 			}
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 )
 
@@ -31,28 +32,30 @@ var notText = regexp.MustCompile(`\x1b\[[0-?]*[ -/]*[@-~]|[^\PC\t]`)
 // StartBuild has a tool server start its build, unless it has done so.
 func StartBuild(ctx context.Context, pod snapshotapi.Pod, recipe snapshotapi.Recipe) error {
 	body, _ := json.Marshal(recipe) // strings cannot fail
+	ctx = poduse.WithID(ctx, pod.UseID)
 	return send(ctx, http.MethodPut, pod.URL(snapshotapi.BuildPath, url.Values{}), bytes.NewReader(body))
 }
 
 // ReadBuildLog returns a page of a build's log.
 func ReadBuildLog(ctx context.Context, pod snapshotapi.Pod, offset int32) (snapshotapi.Log, error) {
 	query := url.Values{snapshotapi.OffsetParameter: {strconv.Itoa(int(offset))}}
-	state, err := readBuild(ctx, pod.URL(snapshotapi.BuildPath, query), sendTimeout)
+	state, err := readBuild(ctx, pod, query, sendTimeout)
 	return state.Log, err
 }
 
 // AwaitBuild returns a build's state with the end of its log, when it has ended or after a few seconds.
 func AwaitBuild(ctx context.Context, pod snapshotapi.Pod) (snapshotapi.BuildState, error) {
-	state, err := readBuild(ctx, pod.URL(snapshotapi.BuildPath, url.Values{}), awaitTimeout)
+	state, err := readBuild(ctx, pod, url.Values{}, awaitTimeout)
 	state.Log = state.Log.Tail()
 	return state, err
 }
 
 // readBuild trusts nothing of the answer, because a step can replace the tool server.
-func readBuild(ctx context.Context, url string, timeout time.Duration) (snapshotapi.BuildState, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+func readBuild(ctx context.Context, pod snapshotapi.Pod, query url.Values,
+	timeout time.Duration) (snapshotapi.BuildState, error) {
+	ctx, cancel := context.WithTimeout(poduse.WithID(ctx, pod.UseID), timeout)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, pod.URL(snapshotapi.BuildPath, query), nil)
 	if err != nil {
 		return snapshotapi.BuildState{}, err
 	}

@@ -19,6 +19,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/wait"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 	"github.com/altairalabs/omnia-sandboxes/pkg/proxyheaders"
 )
@@ -47,8 +48,8 @@ var transport = newTransport(nil)
 // newTransport returns one that keeps no connection, because an address may be another sandbox's by the next request.
 func newTransport(config *tls.Config) http.RoundTripper {
 	return headerlimit.NewTransport(&http.Transport{
-		DialContext: dial, DisableKeepAlives: true, DisableCompression: true, MaxResponseHeaderBytes: 64 << 10,
-		TLSClientConfig: config, TLSHandshakeTimeout: dialTimeout,
+		DialContext: poduse.Presenting(dial), DisableKeepAlives: true, DisableCompression: true,
+		MaxResponseHeaderBytes: 64 << 10, TLSClientConfig: config, TLSHandshakeTimeout: dialTimeout,
 	})
 }
 

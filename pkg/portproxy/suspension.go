@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 )
 
@@ -18,5 +19,6 @@ func ReportFailedSuspension(ctx context.Context, pod snapshotapi.Pod, suspension
 		method = http.MethodDelete
 	}
 	query := url.Values{snapshotapi.SuspensionParameter: {strconv.FormatInt(suspension, 10)}}
+	ctx = poduse.WithID(ctx, pod.UseID)
 	return send(ctx, method, pod.URL(snapshotapi.SuspensionPath, query), strings.NewReader(refusal))
 }

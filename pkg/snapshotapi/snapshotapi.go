@@ -44,6 +44,8 @@ type Pod struct {
 	Address string `json:"address"`
 	// Sandbox is the UID of its Sandbox. Another pod that has got the same address refuses the call.
 	Sandbox string `json:"sandbox"`
+	// UseID is the secret that a reusable pod demands of each connection.
+	UseID string `json:"useID,omitempty"`
 }
 
 // URL returns the address of one of the tool server's routes. It adds SandboxParameter to the query.

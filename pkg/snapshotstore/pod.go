@@ -14,6 +14,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 )
@@ -23,7 +24,7 @@ const maxQuoteBytes = 1 << 10
 
 // podTransport is used without an http.Client, so it follows no redirect. It has no proxy, and decompresses nothing.
 var podTransport = headerlimit.NewTransport(&http.Transport{
-	DialContext:            dialPod,
+	DialContext:            poduse.Presenting(dialPod),
 	DisableKeepAlives:      true,
 	DisableCompression:     true,
 	MaxResponseHeaderBytes: 16 << 10,
@@ -59,7 +60,7 @@ func getArchive(ctx context.Context, order snapshotapi.Take) (*podArchive, error
 	if err != nil {
 		return nil, err
 	}
-	response, err := callPod(request, http.StatusOK)
+	response, err := callPod(order.Pod, request, http.StatusOK)
 	if err != nil {
 		return nil, err
 	}
@@ -107,7 +108,7 @@ func putArchive(ctx context.Context, order snapshotapi.Restore, archive io.Reade
 	// A pod that needs no archive answers at once. If the body were already on its way, the answer could be lost.
 	request.Header.Set("Expect", "100-continue")
 	request.Close = true
-	response, err := callPod(request, http.StatusNoContent)
+	response, err := callPod(order.Pod, request, http.StatusNoContent)
 	if err != nil {
 		return err
 	}
@@ -116,8 +117,11 @@ func putArchive(ctx context.Context, order snapshotapi.Restore, archive io.Reade
 }
 
 // callPod returns the response if it has the expected status.
-func callPod(request *http.Request, expected int) (*http.Response, error) {
-	response, err := podTransport.RoundTrip(request)
+func callPod(pod snapshotapi.Pod, request *http.Request, expected int) (*http.Response, error) {
+	response, err := podTransport.RoundTrip(request.WithContext(poduse.WithID(request.Context(), pod.UseID)))
+	if errors.Is(err, poduse.ErrRefused) {
+		return nil, snapshotapi.Errorf(snapshotapi.Restarted, "%v", err)
+	}
 	if failure, ok := errors.AsType[*net.OpError](err); ok && failure.Op == "dial" {
 		return nil, connectionError("the snapshot store cannot reach the sandbox", err)
 	}

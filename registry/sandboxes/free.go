@@ -98,7 +98,8 @@ func (f *Free) Return(box *v1alpha1.Sandbox) {
 func (f *Free) Bind(ctx context.Context, box *v1alpha1.Sandbox, to sandbox.ClaimReference) error {
 	info := rest.DefaultUpdatedObjectInfo(nil, func(_ context.Context, _, old runtime.Object) (runtime.Object, error) {
 		next := old.DeepCopyObject().(*sandbox.Sandbox)
-		if next.UID != box.UID || next.Status.Phase != sandbox.SandboxReady || !lifecycle.IsFree(versioned(next)) {
+		isSame := next.UID == box.UID && next.Spec.Reuses == box.Spec.Reuses
+		if !isSame || next.Status.Phase != sandbox.SandboxReady || !lifecycle.IsFree(versioned(next)) {
 			return nil, ErrTaken
 		}
 		next.Spec.ClaimRef = &to

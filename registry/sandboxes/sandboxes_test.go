@@ -269,7 +269,7 @@ func TestTable(t *testing.T) {
 	}
 	cells := row()
 	assert.Equal(t, []any{name, "my-agent", "shell", "Pending", v1alpha1.ReasonCreating, "my-claim"}, cells[:6])
-	assert.Equal(t, []any{"csbc/shell", name + "-0", "node-1", "mcp=10.0.0.1:80,view=10.0.0.1:81"}, cells[7:])
+	assert.Equal(t, []any{"csbc/shell", name + "-0", "node-1", "mcp=10.0.0.1:80,view=10.0.0.1:81", int64(0)}, cells[7:])
 	box.DeletionTimestamp = &metav1.Time{Time: began}
 	assert.Equal(t, "Terminating", row()[3])
 }

@@ -27,6 +27,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/convert"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
 )
 
@@ -59,13 +60,18 @@ func (strategy) Validate(_ context.Context, obj runtime.Object) field.ErrorList 
 
 // PrepareForUpdate keeps the status, and increments the generation if the spec changes. No condition depends on who has the Sandbox, so those that were
 // up to date stay so when it is bound. That saves each warm acquire a second write.
-func (strategy) PrepareForUpdate(_ context.Context, obj, old runtime.Object) {
+func (s strategy) PrepareForUpdate(_ context.Context, obj, old runtime.Object) {
 	box, before := obj.(*sandbox.Sandbox), old.(*sandbox.Sandbox)
 	box.Status = before.Status
 	box.Generation = before.Generation
 	unbound := box.Spec
 	unbound.ClaimRef = before.Spec.ClaimRef
 	switch {
+	case box.Spec.Reuses != before.Spec.Reuses: // in the same write, so that it is never both free and Ready
+		box.Generation++
+		freed := versioned(box).DeepCopy()
+		lifecycle.BeginCleaning(freed, s.clock.Now())
+		*box = *convert.With(freed, v1alpha1.Convert_v1alpha1_Sandbox_To_sandbox_Sandbox)
 	case !apiequality.Semantic.DeepEqual(unbound, before.Spec):
 		box.Generation++
 	case !ptr.Equal(box.Spec.ClaimRef, before.Spec.ClaimRef):

@@ -26,13 +26,14 @@ func TestKubectl_Columns(t *testing.T) {
 	require.Len(t, lines, 2)
 	assert.Equal(t, []string{"NAME", "RUNTIME", "SESSION", "HANDLE", "PHASE", "REASON", "WARNINGS", "AGE", "CLASS",
 		"ADDRESSES", "IDLE", "RELEASE", "DISRUPTION",
-		"SETTINGS"},
+		"SETTINGS", "REUSES"},
 		strings.Fields(lines[0]))
 	for _, want := range []string{claim.Name, runtimeName, "session-7", handle, "Bound", v1alpha1.ReasonSandboxReady, "csbc/" + w.class, "mcp=" + claim.Status.Addresses["mcp"]} {
 		assert.Contains(t, lines[1], want)
 	}
 	sandbox := strings.Split(w.kubectl(t, "get", "sbx", claim.Status.SandboxName, "--output", "wide"), "\n")
-	assert.Equal(t, []string{"NAME", "RUNTIME", "SANDBOX", "PHASE", "REASON", "CLAIM", "AGE", "CLASS", "POD", "NODE", "ADDRESSES"}, strings.Fields(sandbox[0]))
+	assert.Equal(t, []string{"NAME", "RUNTIME", "SANDBOX", "PHASE", "REASON", "CLAIM", "AGE", "CLASS", "POD", "NODE",
+		"ADDRESSES", "REUSES"}, strings.Fields(sandbox[0]))
 	for _, want := range []string{claim.Status.SandboxName, "shell", "Ready", claim.Name, w.pod(claim).Name, "mcp=" + claim.Status.Addresses["mcp"]} {
 		assert.Contains(t, strings.Fields(sandbox[1]), want)
 	}

@@ -11,6 +11,7 @@ spec:
   matchConstraints:
     resourceRules:
       - {apiGroups: [""], apiVersions: ["*"], operations: [CREATE, UPDATE, DELETE], resources: [pods, services, persistentvolumeclaims, secrets]}
+      - {apiGroups: [""], apiVersions: ["*"], operations: [UPDATE], resources: [pods/resize]}
       - {apiGroups: [discovery.k8s.io], apiVersions: ["*"], operations: [CREATE, UPDATE, DELETE], resources: [endpointslices]}
       - {apiGroups: [networking.k8s.io], apiVersions: ["*"], operations: [CREATE, UPDATE, DELETE], resources: [networkpolicies]}
       - {apiGroups: [apps], apiVersions: ["*"], operations: [CREATE, UPDATE, DELETE], resources: [deployments]}
@@ -55,6 +56,8 @@ spec:
         variables.written == 'pods' && variables.spec.containers.all(c, !c.?volumeMounts.orValue([]).exists(m, m.name == 'identity'))
     - name: sandbox # of a pod
       expression: variables.name.substring(0, variables.name.lastIndexOf('-'))
+    - name: resize
+      expression: request.?subResource.orValue('') == 'resize'
     - name: fullRootRuntimeClasses # the same as the server's --full-root-runtime-classes
       expression: "[]"
     - name: mayHaveFullRoot # a pod that runs already can still get annotations after its namespace has lost the label
@@ -91,10 +94,23 @@ spec:
       reason: Forbidden
     # Kubernetes itself sees to it that gates are only removed, and that a deadline only gets shorter.
     - expression: >-
-        variables.written != 'pods' || request.operation == 'CREATE' || variables.spec == variables.before.spec
+        variables.written != 'pods' || request.operation == 'CREATE' || variables.resize || variables.spec == variables.before.spec
         || variables.agent && [variables.spec, variables.before.spec].all(spec, spec.all(field, field in ['schedulingGates', 'activeDeadlineSeconds']
           || variables.spec[?field] == variables.before.spec[?field]))
       message: the spec of a sandbox's pod may not be changed, except for an agent's scheduling gate and deadline
+      reason: Forbidden
+    # Kubernetes itself sees to it that a resize changes only resources and their resizePolicy.
+    - expression: >-
+        !variables.resize
+        || variables.spec.containers.size() == 1 && variables.spec.?resources == variables.before.spec.?resources
+        && variables.spec.?initContainers == variables.before.spec.?initContainers
+        && variables.spec.?volumes == variables.before.spec.?volumes
+        && variables.before.spec.containers.all(old, variables.spec.containers.all(c,
+          old.?command.orValue([]).exists(arg, arg.startsWith('--reuse='))
+          && c.?resizePolicy == old.?resizePolicy && c.resources.?limits == old.resources.?limits
+          && c.resources.requests.?cpu == old.resources.requests.?cpu
+          && !quantity(c.resources.requests.memory).isGreaterThan(quantity(old.resources.requests.memory))))
+      message: the server may resize only a reusable sandbox's pod, and only by lowering its memory request
       reason: Forbidden
     # A probe and a hook are sent by the node.
     - expression: >-

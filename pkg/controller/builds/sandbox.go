@@ -17,7 +17,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/stages"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
-	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/portproxy"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
@@ -107,7 +106,7 @@ func (r *Reconciler) read(ctx context.Context, build *v1alpha1.SandboxBuild) (*h
 		return nil, client.IgnoreNotFound(err)
 	}
 	key := client.ObjectKey{Namespace: build.Namespace, Name: h.claim.Status.SandboxName}
-	if err := r.Own.Live.Get(ctx, key, h.sandbox); err != nil {
+	if err := r.Own.Live.Get(ctx, key, h.sandbox); err != nil || !h.sandbox.IsFor(h.claim) {
 		return nil, err
 	}
 	if why := lifecycle.SnapshotRefusal(&h.sandbox.Spec); why != "" {
@@ -122,7 +121,7 @@ func (r *Reconciler) findPod(ctx context.Context, s *v1alpha1.Sandbox) (_ snapsh
 	if err := r.Host.Live.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: s.Status.PodName}, pod); err != nil {
 		return snapshotapi.Pod{}, "", err
 	}
-	target, image, runs := hostobjects.SnapshotTarget(s, pod)
+	target, image, runs := r.ToolServerOf(s, pod)
 	if !runs {
 		return target, "", fmt.Errorf("the container of sandbox %s is not running", s.Name)
 	}

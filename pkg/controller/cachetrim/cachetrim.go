@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/interned"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
@@ -37,7 +38,11 @@ func Trim(object any) (any, error) {
 	case *corev1.Service:
 		trimService(o)
 	case *corev1.Pod:
-		trimPod(o)
+		if o.Annotations[reuse.AnnotationKey] != "" {
+			trimReusablePod(o)
+		} else {
+			trimPod(o)
+		}
 	case *discoveryv1.EndpointSlice:
 		trimSlice(o)
 	case *corev1.PersistentVolumeClaim:
@@ -200,6 +205,27 @@ func trimPod(pod *corev1.Pod) {
 	pod.Status.InitContainerStatuses = noteworthy(old.InitContainerStatuses, false)
 	isEnrolment := pod.Labels[v1alpha1.LabelEnrolment] != "" // it expires by its start
 	pod.Status.ContainerStatuses = noteworthy(old.ContainerStatuses, isEnrolment || otherImage)
+}
+
+// trimReusablePod also keeps what reuse.ContainerOf reads.
+func trimReusablePod(pod *corev1.Pod) {
+	c, old := reuse.ContainerOf(pod), pod.Status
+	annotations := map[string]string{reuse.AnnotationKey: lifecycle.Clip(pod.Annotations[reuse.AnnotationKey], 64)}
+	trimPod(pod)
+	maps.Copy(annotations, pod.Annotations)
+	pod.Annotations = annotations
+	pod.Spec.Containers = []corev1.Container{{Name: v1alpha1.SandboxContainer}}
+	reuse.SetMemoryRequest(pod, c.Requested)
+	pod.Status.ContainerStatuses = noteworthy(old.ContainerStatuses, true)
+	for i, status := range old.ContainerStatuses {
+		pod.Status.ContainerStatuses[i].ContainerID = status.ContainerID
+		pod.Status.ContainerStatuses[i].Resources = status.Resources
+	}
+	for _, condition := range old.Conditions {
+		if condition.Type == corev1.PodResizePending || condition.Type == corev1.PodResizeInProgress {
+			pod.Status.Conditions = append(pod.Status.Conditions, condition)
+		}
+	}
 }
 
 // anImageVolume stands for the volumes of all pods that have one.

@@ -102,7 +102,8 @@ func (r *Reconciler) update(ctx context.Context, claim *v1alpha1.SandboxClaim, s
 	}()
 	before := claim.DeepCopy()
 	if expiry.Cause == lifecycle.ExpiredPending && s != nil {
-		expiry = expiry.Quoting(r.PodEvents(ctx, s.Namespace, client.MatchingFields{"involvedObject.name": s.Status.PodName}))
+		events := r.PodEvents(ctx, s.Namespace, client.MatchingFields{"involvedObject.name": s.Status.PodName})
+		expiry = expiry.Quoting(lifecycle.EventsOfUse(s, events))
 	}
 	r.follow(claim, s, expiry)
 	saveAfter, err := r.save(ctx, claim, s)

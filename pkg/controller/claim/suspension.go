@@ -13,7 +13,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/transfers"
-	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/portproxy"
 )
@@ -91,7 +90,7 @@ func (r *Reconciler) sendReport(s *v1alpha1.Sandbox, suspension int64, refusal s
 		if err := r.Host.Live.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: s.Status.PodName}, pod); err != nil {
 			return none, client.IgnoreNotFound(err)
 		}
-		target, _, runs := hostobjects.SnapshotTarget(s, pod)
+		target, _, runs := r.ToolServerOf(s, pod)
 		if !runs {
 			return none, nil
 		}

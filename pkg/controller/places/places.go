@@ -106,7 +106,7 @@ func (r *Reconciler) carryOut(ctx context.Context, p *pass) (reconcile.Result, e
 	for i := range p.Pools {
 		p.requeueAfter = setup.Soonest(p.requeueAfter, p.Pools[i].Recheck)
 	}
-	return reconcile.Result{RequeueAfter: setup.Soonest(recheckIfWaiting(p.Placements), p.requeueAfter)}, nil
+	return reconcile.Result{RequeueAfter: setup.Soonest(recheckIfWaiting(p.Placements), p.requeueAfter, p.Recheck)}, nil
 }
 
 // recheckIfWaiting returns the delay of the requeue while a claim waits, else zero.
@@ -182,6 +182,10 @@ func (r *Reconciler) apply(ctx context.Context, p *pass, decided *lifecycle.Plac
 			return err
 		}
 		lifecycle.CopyIsolation(claim, decided.Sandbox)
+	}
+	if decided.Leaves != nil {
+		lifecycle.NoteDisruption(claim, decided.Leaves, r.Clock.Now())
+		claim.Status.SandboxUID = decided.Sandbox.UID // so that the move is not reported as a loss
 	}
 	if decided.Sandbox != nil {
 		lifecycle.NameSandbox(claim, decided.Sandbox)

@@ -18,10 +18,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/pkg/metrics"
 )
 
 // pools reads the runtime's pools, and what their sandboxes are. It adds their classes to places. It also returns after how long an arrival no longer
@@ -98,6 +100,14 @@ func (r *Reconciler) applyPool(ctx context.Context, p *pass, plan *lifecycle.Poo
 
 // deleteFree deletes a free Sandbox, unless it has changed since it was read: an acquire may have it by now.
 func (r *Reconciler) deleteFree(ctx context.Context, p *pass, s *v1alpha1.Sandbox) error {
+	if ref := s.Spec.ClaimRef; ref != nil && s.Reusable() { // the cache may not show yet that the claim has moved here
+		claim := &v1alpha1.SandboxClaim{}
+		err := r.Own.Live.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: ref.Name}, claim)
+		if client.IgnoreNotFound(err) != nil || claim.Status.SandboxName == s.Name {
+			p.unfinished.Store(true)
+			return err
+		}
+	}
 	err := r.Own.Delete(ctx, s.DeepCopy(), setup.AsRead(s))
 	switch {
 	case apierrors.IsNotFound(err), apierrors.IsConflict(err):
@@ -106,6 +116,9 @@ func (r *Reconciler) deleteFree(ctx context.Context, p *pass, s *v1alpha1.Sandbo
 		return fmt.Errorf("deleting free Sandbox %s/%s: %w", s.Namespace, s.Name, err)
 	default:
 		klog.FromContext(ctx).V(2).Info("Deleted a free Sandbox", "sandbox", klog.KObj(s), "pool", s.Spec.PoolName)
+		if s.Spec.Reuses > 0 && lifecycle.IsFree(s) {
+			metrics.DiscardedPods.WithLabelValues(string(reuse.Unused)).Inc()
+		}
 	}
 	return nil
 }

@@ -92,6 +92,10 @@ func affectsPlaces() predicate.TypedPredicate[*v1alpha1.Sandbox] {
 			if before.UID != after.UID || lifecycle.OnlyFilesLeft(before) != lifecycle.OnlyFilesLeft(after) || after.AtRest() {
 				return true
 			}
+			if before.Spec.Reuses != after.Spec.Reuses ||
+				after.Reusable() && (lifecycle.IsFree(after) || lifecycle.LacksCapacity(after)) {
+				return true
+			}
 			return lifecycle.IsFree(before) && (!lifecycle.IsFree(after) || before.Status.Phase != after.Status.Phase ||
 				v1alpha1.ReadyCondition(before.Status.Conditions).Reason != v1alpha1.ReadyCondition(after.Status.Conditions).Reason)
 		},

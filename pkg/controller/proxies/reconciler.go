@@ -7,7 +7,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -23,6 +25,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
@@ -103,6 +106,18 @@ func (r *Reconciler) Await(ctx context.Context, s *v1alpha1.Sandbox) (string, li
 		seen.Pod = hostobjects.ObservePod(slices.MinFunc(pods, func(a, b *corev1.Pod) int { return cmp.Compare(a.Name, b.Name) }))
 	}
 	return "", seen.Obstacle(), err
+}
+
+// Replicas returns the host:port of each replica of a Sandbox's proxy that accepts new connections.
+func (r *Reconciler) Replicas(ctx context.Context, s *v1alpha1.Sandbox) ([]string, error) {
+	pods, err := r.podsOf(ctx, keyOf(s))
+	var addresses []string
+	for _, pod := range pods {
+		if hostobjects.PodReady(pod) && pod.DeletionTimestamp == nil && len(pod.Status.PodIPs) > 0 {
+			addresses = append(addresses, net.JoinHostPort(pod.Status.PodIPs[0].IP, strconv.Itoa(rules.ProxyPort)))
+		}
+	}
+	return addresses, err
 }
 
 func keyOf(s *v1alpha1.Sandbox) client.ObjectKey {

@@ -29,7 +29,7 @@ import (
 // A Sandbox is deleted with its claim. Its finalizer keeps it until its objects are deleted. The NetworkPolicy is
 // deleted last, so that the pod's processes stay isolated until they have ended.
 
-// claimEnded deletes the Sandbox if its claim or its session no longer needs it, and says whether it did.
+// claimEnded deletes or frees the Sandbox if its claim or its session no longer needs it, and then returns true.
 func (r *Reconciler) claimEnded(ctx context.Context, w *work) (bool, error) {
 	s := w.sandbox
 	if s.Spec.ClaimRef == nil {
@@ -54,6 +54,9 @@ func (r *Reconciler) claimEnded(ctx context.Context, w *work) (bool, error) {
 	if w.isNeededBy(owner) {
 		return false, nil
 	}
+	if s.Reusable() {
+		return true, r.recycle(ctx, w, owner)
+	}
 	if s.Spec.Agent != nil { // somebody may have removed its session's finalizer
 		if err := r.DeleteSecrets(ctx, s.Namespace, hostobjects.TokenSecretName(s.Name), hostobjects.InputSecretName(s.Name)); err != nil {
 			return false, err
@@ -73,7 +76,7 @@ func (w *work) isNeededBy(owner client.Object) bool {
 	case *v1alpha1.SandboxClaim:
 		w.boundAt = ptr.Deref(owner.Status.BoundAt, metav1.MicroTime{}).Time
 		w.noteSnapshot(owner)
-		if (s.Spec.PoolName != "" || lifecycle.Admitted(owner)) && owner.Status.SandboxName != s.Name {
+		if (s.Spec.PoolName != "" || s.Reusable() || lifecycle.Admitted(owner)) && owner.Status.SandboxName != s.Name {
 			w.requeueAfter = setup.Recheck // if the claim ends before it names this Sandbox, no event leads here
 		}
 		return needsSandbox(owner) || s.Status.Exit != nil && owner.DeletionTimestamp == nil // the pod of an enrolment stays for its log

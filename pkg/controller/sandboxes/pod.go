@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
@@ -55,7 +56,7 @@ func (r *Reconciler) findPod(ctx context.Context, s *v1alpha1.Sandbox) (*corev1.
 }
 
 func hadPod(s *v1alpha1.Sandbox) bool {
-	return s.Status.Phase == v1alpha1.SandboxReady || s.Status.PodUID != ""
+	return s.Status.Phase == v1alpha1.SandboxReady || s.Status.PodUID != "" || s.Status.Use != nil
 }
 
 func podKey(s *v1alpha1.Sandbox) client.ObjectKey {
@@ -74,11 +75,8 @@ func (r *Reconciler) createPod(ctx context.Context, w *work) (*corev1.Pod, lifec
 		return nil, lifecycle.Obstacle{}, err
 	}
 	hostobjects.UseToolsImage(pod, w.sandbox, r.ToolsImage)
-	if err := r.awaitVariables(ctx, w.sandbox, pod); err != nil {
+	if err := r.awaitClaim(ctx, w, pod); err != nil {
 		return nil, lifecycle.Obstacle{}, err
-	}
-	if w.snapshot != nil && w.sandbox.Spec.Class.Snapshots { // otherwise the restore fails the Sandbox
-		hostobjects.AwaitSnapshot(pod, w.snapshot)
 	}
 	if obstacle, err := r.connect(ctx, w, pod); err != nil || obstacle.Exists() {
 		return nil, obstacle, err
@@ -122,14 +120,19 @@ func (r *Reconciler) checkMount(ctx context.Context, s *v1alpha1.Sandbox) (lifec
 	return projects.ObstacleTo(s), err
 }
 
-// awaitVariables keeps a new pod from running commands without the variables of its claim, if that has any.
-func (r *Reconciler) awaitVariables(ctx context.Context, s *v1alpha1.Sandbox, pod *corev1.Pod) error {
-	if s.Spec.ClaimRef == nil || s.Spec.Class.ToolServer == nil {
+// awaitClaim keeps a new pod from running commands without the variables and the snapshot of its claim. The arguments
+// of a reusable pod must not depend on a claim. Its callers get the ID of the use only once it has both.
+func (r *Reconciler) awaitClaim(ctx context.Context, w *work, pod *corev1.Pod) error {
+	s := w.sandbox
+	if s.Spec.ClaimRef == nil || s.Spec.Class.ToolServer == nil || s.Reusable() {
 		return nil
 	}
 	owner, err := claimOf(ctx, r.Own, s)
 	if claim, ok := owner.(*v1alpha1.SandboxClaim); ok && claim.Status.Variables != nil {
 		hostobjects.AwaitVariables(pod)
+	}
+	if w.snapshot != nil && s.Spec.Class.Snapshots { // otherwise the restore fails the Sandbox
+		hostobjects.AwaitSnapshot(pod, w.snapshot)
 	}
 	return err
 }
@@ -138,6 +141,9 @@ func (r *Reconciler) awaitVariables(ctx context.Context, s *v1alpha1.Sandbox, po
 func (r *Reconciler) createFirstAdmitted(ctx context.Context, w *work, forms ...*corev1.Pod) (*corev1.Pod, lifecycle.Obstacle, error) {
 	var refused lifecycle.Obstacle
 	for _, pod := range forms {
+		if w.sandbox.Reusable() {
+			reuse.Enable(pod, w.sandbox, r.Keys().Newest())
+		}
 		existing := &corev1.Pod{}
 		created, obstacle, err := r.createOrRead(ctx, "Pod", pod, existing)
 		switch {
@@ -226,6 +232,7 @@ func (r *Reconciler) replacePod(ctx context.Context, w *work, lost *corev1.Pod) 
 	}
 	klog.FromContext(ctx).Info("Replacing a pod that was lost", "sandbox", klog.KObj(s), "pod", s.Status.PodName)
 	s.Status.PodName, s.Status.PodUID, s.Status.NodeName = hostobjects.NextPodName(s), "", ""
+	s.Status.Use = nil
 	r.report(w, lifecycle.Assess(lifecycle.Observed{}))
 	if err := r.write(ctx, w); err != nil {
 		return nil, lifecycle.Obstacle{}, err
@@ -259,11 +266,7 @@ func (r *Reconciler) restoreOwners(ctx context.Context, w *work, built, pod *cor
 	}
 	before := pod.DeepCopy()
 	hostobjects.RestoreOwners(built, pod)
-	err := r.Host.Patch(ctx, pod, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
-	if apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
-		return errChanged
-	}
-	return err
+	return asChanged(r.Host.Patch(ctx, pod, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})))
 }
 
 // route ensures the EndpointSlice that connects the Sandbox's Service to its pod, and says whether the Service reaches the pod. The slice is

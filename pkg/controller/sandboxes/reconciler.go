@@ -8,6 +8,7 @@
 package sandboxes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,6 +27,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/proxies"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
@@ -37,6 +39,14 @@ import (
 
 // errChanged says that an object has changed since it was read, so the Sandbox must be reconciled again.
 var errChanged = errors.New("changed since it was read")
+
+// asChanged returns errChanged for a write that has met another version of its object, and any other error as it is.
+func asChanged(err error) error {
+	if apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
+		return errChanged
+	}
+	return err
+}
 
 // Findings are what probes have found out about the cluster.
 type Findings struct {
@@ -75,6 +85,12 @@ type Reconciler struct {
 	toolServers *toolServers
 	// restores has the snapshots that are being restored.
 	restores transfers.Table
+	// orders has the orders that are being sent to reusable pods.
+	orders transfers.Table
+	// notRestarted has restartFailures by classKey.
+	notRestarted *expiring.Expiring
+	// cordoned remembers for cordonTTL which nodes are cordoned.
+	cordoned *expiring.Expiring
 }
 
 var _ reconcile.Reconciler = &Reconciler{}
@@ -107,18 +123,20 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 	switch {
 	case apierrors.IsNotFound(err):
 		r.restores.Forget(request.NamespacedName)
+		r.orders.Forget(request.NamespacedName)
 		return reconcile.Result{}, r.removeLeftovers(ctx, request.NamespacedName)
 	case err != nil:
 		return reconcile.Result{}, fmt.Errorf("reading a Sandbox: %w", err)
 	case s.DeletionTimestamp != nil:
 		r.restores.Forget(request.NamespacedName)
+		r.orders.Forget(request.NamespacedName)
 		return r.remove(ctx, s)
 	}
 	w := &work{sandbox: s, before: s.DeepCopy()}
-	if ended, err := r.claimEnded(ctx, w); err != nil || ended {
-		return reconcile.Result{}, err
-	}
+	ended, err := r.claimEnded(ctx, w)
 	switch {
+	case err != nil, ended:
+		w.requeueAfter = 0
 	case s.Suspends():
 		err = r.suspend(ctx, w)
 	case s.Status.Phase == v1alpha1.SandboxFailed, s.Status.Exit != nil:
@@ -175,6 +193,10 @@ func (r *Reconciler) advance(ctx context.Context, w *work) (lifecycle.Observed, 
 	}
 	policy := r.policyPart(w)
 	if seen.Obstacle, err = r.ensure(ctx, w, policy); err != nil || seen.Obstacle.Exists() {
+		if s.Unclean() && seen.Obstacle.Exists() { // the earlier claim's processes must end all the same
+			why := &reuse.Discard{Reason: reuse.Unavailable, Message: seen.Obstacle.Message()}
+			return seen, cmp.Or(r.discardSandbox(ctx, s, why), errChanged)
+		}
 		err = errors.Join(err, r.reportIsolation(ctx, w, policy, &seen))
 		return seen, err
 	}
@@ -183,8 +205,17 @@ func (r *Reconciler) advance(ctx context.Context, w *work) (lifecycle.Observed, 
 		return seen, err
 	}
 	if pod != nil && !seen.Obstacle.Exists() {
+		if !s.Reusable() {
+			pod = r.withOwnReadiness(w, pod)
+		} else if pod, err = r.advanceUse(ctx, w, pod); err != nil {
+			return seen, err
+		}
 		seen.Pod = hostobjects.ObservePod(pod)
-		pod = r.withOwnReadiness(w, pod)
+		if s.Unclean() {
+			seen.Obstacle = lifecycle.Cleaning()
+		}
+	}
+	if pod != nil && !seen.Obstacle.Exists() {
 		r.learnUserFiles(ctx, s, pod)
 		r.noteRestarts(w, pod)
 		seen.Obstacle, err = r.restoreSnapshot(ctx, w, pod)

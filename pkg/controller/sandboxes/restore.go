@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
@@ -36,6 +37,10 @@ func (r *Reconciler) restoreSnapshot(ctx context.Context, w *work, pod *corev1.P
 			return r.seekImage(ctx, w, pod)
 		}
 		return lifecycle.Obstacle{}, nil
+	}
+	if !reuse.Serves(w.before, pod) { // Until the use is stored, a new leader would take the pod for an unused one.
+		w.requeueAfter = setup.CachePoll
+		return lifecycle.Restoring(lifecycle.Transfer{}), nil
 	}
 	// After a reboot of its node, a pooled pod's tool server no longer knows that it must hold the calls of its Service.
 	if s.Status.Restored != nil {
@@ -124,7 +129,7 @@ func (o restoreOrder) findPod(ctx context.Context, snapshot *v1alpha1.SandboxSna
 	if err := o.Host.Live.Get(ctx, podKey(o.sandbox), pod); client.IgnoreNotFound(err) != nil {
 		return snapshotapi.Pod{}, err
 	}
-	target, image, runs := hostobjects.SnapshotTarget(o.sandbox, pod)
+	target, image, runs := o.ToolServerOf(o.sandbox, pod)
 	if !runs || pod.UID != o.container.PodUID || hostobjects.Restarts(pod) != o.container.Restarts {
 		return target, errors.New("its container is not running")
 	}

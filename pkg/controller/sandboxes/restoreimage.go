@@ -12,6 +12,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/imageid"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
@@ -71,6 +72,9 @@ func (r *Reconciler) withFallbackImages(s *v1alpha1.Sandbox, pod *corev1.Pod) []
 	for _, source := range sources {
 		form := pod.DeepCopy()
 		hostobjects.SetImage(form, source.Image, source.PullPolicy)
+		if s.Reusable() {
+			form.Annotations[reuse.AnnotationPinned] = "true"
+		}
 		forms = append(forms, form)
 	}
 	return forms

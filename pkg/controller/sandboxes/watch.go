@@ -22,6 +22,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/proxies"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
@@ -53,6 +54,8 @@ func Add(ctx context.Context, to setup.Clusters, egress *proxies.Reconciler, fou
 		userFiles: expiring.NewLRUExpireCacheWithClock(maxUserFiles, to.Clock), toolServers: newToolServers(to.Network.Control.Await, to.Clock)}
 	r.fallbacks = expiring.NewExpiringWithClock(to.Clock)
 	r.failedMounts = expiring.NewExpiringWithClock(to.Clock)
+	r.notRestarted = expiring.NewExpiringWithClock(to.Clock)
+	r.cordoned = expiring.NewExpiringWithClock(to.Clock)
 	r.replacements.Clock = to.Clock
 	if err := addIndexes(ctx, to); err != nil {
 		return err
@@ -78,6 +81,7 @@ func Add(ctx context.Context, to setup.Clusters, egress *proxies.Reconciler, fou
 		WatchesRawSource(setup.Watch[client.Object](host, &corev1.Service{}, r.usingProxy, nil)).
 		WatchesRawSource(source.Func(r.toolServers.start)).
 		WatchesRawSource(&r.restores).
+		WatchesRawSource(&r.orders).
 		Complete(r)
 	if err != nil {
 		return fmt.Errorf("building the controller of Sandboxes: %w", err)
@@ -222,13 +226,15 @@ func notOwnStatus() predicate.TypedPredicate[*v1alpha1.Sandbox] {
 	}
 }
 
-// claimEnds passes claims that no longer need their Sandbox.
+// claimEnds passes claims that no longer need their Sandbox, or have moved to another.
 func claimEnds() predicate.TypedPredicate[*v1alpha1.SandboxClaim] {
 	return predicate.TypedFuncs[*v1alpha1.SandboxClaim]{
 		CreateFunc: func(event.TypedCreateEvent[*v1alpha1.SandboxClaim]) bool { return false },
 		UpdateFunc: func(e event.TypedUpdateEvent[*v1alpha1.SandboxClaim]) bool {
 			before, after := e.ObjectOld, e.ObjectNew
-			return needsSandbox(before) && !needsSandbox(after) || before.UID != after.UID || after.Spec.Enrolment != nil && after.DeletionTimestamp != nil
+			moved := lifecycle.Admitted(before) && before.Status.SandboxName != after.Status.SandboxName
+			return moved || needsSandbox(before) && !needsSandbox(after) || before.UID != after.UID ||
+				after.Spec.Enrolment != nil && after.DeletionTimestamp != nil
 		},
 	}
 }
@@ -274,11 +280,13 @@ type podState struct {
 	browses               bool // the container of an enrolment runs
 	restarts              int32
 	observed              lifecycle.PodObserved
+	reusable              reuse.Container
 }
 
 func stateOf(pod *corev1.Pod) podState {
 	state := podState{ended: hostobjects.PodEnded(pod), deleted: pod.DeletionTimestamp != nil, observed: hostobjects.ObservePod(pod)}
 	state.restarts = hostobjects.Restarts(pod)
+	state.reusable = reuse.ContainerOf(pod)
 	state.browses = pod.Labels[v1alpha1.LabelEnrolment] != "" && hostobjects.BrowserStart(pod) != nil
 	state.ready, state.runs = hostobjects.PodReady(pod), hostobjects.SandboxRuns(pod)
 	if state.ready || state.runs || pod.Labels[v1alpha1.LabelEgress] != "" {

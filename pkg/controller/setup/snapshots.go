@@ -11,6 +11,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 )
@@ -59,4 +61,11 @@ func (c Clusters) ReadSnapshot(ctx context.Context, namespace string,
 // ArchiveOf returns the store's key for a SandboxSnapshot.
 func ArchiveOf(snapshot client.Object) snapshotapi.Key {
 	return snapshotapi.Key{Namespace: snapshot.GetNamespace(), UID: string(snapshot.GetUID())}
+}
+
+// ToolServerOf is hostobjects.SnapshotTarget with the ID that a reusable pod demands.
+func (c Clusters) ToolServerOf(s *v1alpha1.Sandbox, pod *corev1.Pod) (snapshotapi.Pod, lifecycle.ContainerImage, bool) {
+	target, image, runs := hostobjects.SnapshotTarget(s, pod)
+	target.UseID = reuse.ID(s, c.Keys)
+	return target, image, runs
 }

@@ -125,7 +125,7 @@ func (r *Reconciler) findOrigin(ctx context.Context, snapshot *v1alpha1.SandboxS
 	if err != nil && !apierrors.IsNotFound(err) {
 		return source{}, err
 	}
-	target, image, runs := hostobjects.SnapshotTarget(s, pod)
+	target, image, runs := r.ToolServerOf(s, pod)
 	if !runs || !s.IsFor(claim) || hostobjects.DisruptionPending(claim, s, pod) {
 		return source{}, errPodLost
 	}

@@ -11,26 +11,29 @@ const podLifetime = 250 * time.Millisecond
 
 type podKey struct{}
 
+// endpoint is a port of a pod. useID is empty unless the pod is reusable.
+type endpoint struct{ address, useID string }
+
 // WithPod returns a context whose connections to the call's sandbox need no lookup, if its acquire has just made one.
 func (c *Call) WithPod(ctx context.Context) context.Context {
-	addresses, received := c.status.PodAddresses, c.received
+	addresses, useID, received := c.status.PodAddresses, c.status.UseID, c.received
 	if addresses == nil {
 		return ctx
 	}
-	return context.WithValue(ctx, podKey{}, func(port string) string {
+	return context.WithValue(ctx, podKey{}, func(port string) endpoint {
 		if c.Clock.Since(received) >= podLifetime {
-			return ""
+			return endpoint{}
 		}
-		return addresses[port]
+		return endpoint{addresses[port], useID}
 	})
 }
 
-// knownAddress returns the address of a port by WithPod, or nothing.
-func knownAddress(ctx context.Context, port string) string {
-	if addressOf, ok := ctx.Value(podKey{}).(func(string) string); ok {
-		return addressOf(port)
+// knownEndpoint returns the endpoint of a port by WithPod, or nothing.
+func knownEndpoint(ctx context.Context, port string) endpoint {
+	if endpointOf, ok := ctx.Value(podKey{}).(func(string) endpoint); ok {
+		return endpointOf(port)
 	}
-	return ""
+	return endpoint{}
 }
 
 // IsToolPort reports whether the server has said that the tool server of the call's sandbox listens at this port.

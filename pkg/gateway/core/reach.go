@@ -18,6 +18,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 )
@@ -34,33 +35,37 @@ const (
 // tenant could point a Service at another tenant's sandbox, and an address that was kept may be that sandbox's by now.
 func Directly(dialer sandboxclient.Dialer) func(*sandboxclient.Sandbox, string) http.RoundTripper {
 	return func(sandbox *sandboxclient.Sandbox, port string) http.RoundTripper {
-		return toPod(dialer, func(ctx context.Context) (string, error) {
-			if address := knownAddress(ctx, port); address != "" {
-				return address, nil
+		return toPod(dialer, func(ctx context.Context) (endpoint, error) {
+			if known := knownEndpoint(ctx, port); known.address != "" {
+				return known, nil
 			}
 			status, err := findPod(ctx, sandbox)
 			if err == nil && !status.LastDisruption.Same(sandbox.LastDisruption) { // the call acquires again, and learns of it
 				err = errors.New("the sandbox was disrupted since it was acquired")
 			}
-			return status.PodAddresses[port], err
+			return endpoint{status.PodAddresses[port], status.UseID}, err
 		})
 	}
 }
 
 // toPod returns a transport that calls find for the address of each connection. Those that one caller opens at the same
 // time share one call.
-func toPod(dialer sandboxclient.Dialer, find func(context.Context) (string, error)) http.RoundTripper {
+func toPod(dialer sandboxclient.Dialer, find func(context.Context) (endpoint, error)) http.RoundTripper {
 	var lookups singleflight.Group
+	dial := poduse.Presenting(func(ctx context.Context, network, address string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+		defer cancel()
+		return dialer.DialContext(ctx, network, address)
+	})
 	return headerlimit.NewTransport(&http.Transport{
 		DisableCompression: true, MaxResponseHeaderBytes: 16 << 10, IdleConnTimeout: IdleTimeout,
 		DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
-			address, err, _ := lookups.Do(tokenOf(ctx), func() (any, error) { return find(ctx) })
+			found, err, _ := lookups.Do(tokenOf(ctx), func() (any, error) { return find(ctx) })
 			if err != nil {
 				return nil, err
 			}
-			ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-			defer cancel()
-			return dialer.DialContext(ctx, network, address.(string))
+			to := found.(endpoint)
+			return dial(poduse.WithID(ctx, to.useID), network, to.address)
 		},
 	})
 }

@@ -113,9 +113,9 @@ func (c *Call) Send(ctx context.Context, port int32, r *http.Request, cut func()
 // SendPublic sends a request to a port of a claim with public previews. It neither counts as use, nor resumes a sandbox.
 func (g *Gateway) SendPublic(ctx context.Context, target preview.Target, r *http.Request) (*http.Response, error) {
 	transport := g.transports.get(transportKey{Run{Claim: target.UID}, target.Port}, func() http.RoundTripper {
-		return throughTunnel(toPod(g.Dialer, func(ctx context.Context) (string, error) {
+		return throughTunnel(toPod(g.Dialer, func(ctx context.Context) (endpoint, error) {
 			found, err := g.findPublic(ctx, target.UID)
-			return found.Address, err
+			return endpoint{found.Address, found.UseID}, err
 		}), target.Port)
 	})
 	answer, err := roundTrip(ctx, transport, r)

@@ -12,7 +12,9 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
+	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 	"github.com/altairalabs/omnia-sandboxes/pkg/portproxy"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
@@ -28,11 +30,12 @@ const maxLogReads = 32
 type ProgressREST struct {
 	actions
 	pods    claims.PodFinder
+	keys    func() keys.Ring
 	reading *fairshare.Limit[string] // by namespace
 }
 
 func NewProgressREST(shared claims.Shared, store *Builds) *ProgressREST {
-	return &ProgressREST{newActions(shared, store), shared.Pods, fairshare.New[string](maxLogReads)}
+	return &ProgressREST{newActions(shared, store), shared.Pods, shared.Keys, fairshare.New[string](maxLogReads)}
 }
 
 var _ rest.NamedCreater = &ProgressREST{}
@@ -89,8 +92,8 @@ func (r *ProgressREST) logOf(ctx context.Context, build *v1alpha1.SandboxBuild, 
 		return build.Status.Log
 	}
 	port, _ := s.Spec.Class.ToolPort() // snapshots need a tool server
-	log, err := portproxy.ReadBuildLog(ctx, snapshotapi.Pod{Address: addresses[port.Name], Sandbox: string(s.UID)},
-		offset)
+	pod := snapshotapi.Pod{Address: addresses[port.Name], Sandbox: string(s.UID), UseID: reuse.ID(s, r.keys)}
+	log, err := portproxy.ReadBuildLog(ctx, pod, offset)
 	if err != nil || offset < min(log.Offset, build.Status.Log.End()) { // the lines are those of an earlier stage
 		return build.Status.Log
 	}

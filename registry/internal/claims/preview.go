@@ -14,6 +14,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
@@ -60,6 +61,7 @@ func (r *PreviewREST) Create(ctx context.Context, uid string, _ runtime.Object, 
 	return &sandbox.SandboxPreview{Status: sandbox.SandboxPreviewStatus{
 		Namespace:      claim.Namespace,
 		Address:        addresses[port.Name],
+		UseID:          reuse.ID(s, r.touch.keys),
 		PreviewAddress: sandbox.PreviewAddress(s.Spec.Class.ToolServer.PreviewAddress),
 	}}, nil
 }

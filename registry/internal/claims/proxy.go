@@ -18,6 +18,8 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
@@ -200,7 +202,11 @@ func (r *ProxyREST) forward(w http.ResponseWriter, request *http.Request, claim 
 	if s.Spec.Enrolment != nil {
 		err = portproxy.ForwardToView(w, request, addresses[port], path, keys.OnlyItself(r.keys().Oldest().ViewCertificate(string(s.UID))))
 	} else {
+		request = request.WithContext(poduse.WithID(request.Context(), reuse.ID(s, r.keys)))
 		err = portproxy.Forward(w, request, addresses[port], path)
+	}
+	if errors.Is(err, poduse.ErrRefused) {
+		return podNotReady(claim)
 	}
 	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "dial" {
 		err = fmt.Errorf("%w; check that a program listens there on all addresses: the readiness probe only tries %s", err, hostobjects.DescribeProbe(&s.Spec.Class))

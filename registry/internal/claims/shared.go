@@ -79,10 +79,14 @@ func PodAddresses(ctx context.Context, find PodFinder,
 	versioned := Versioned(claim)
 	if err != nil || !s.IsFor(versioned) || !hostobjects.Serves(s, pod) ||
 		hostobjects.DisruptionPending(versioned, s, pod) {
-		return nil, nil, refusal.New(v1alpha1.StatusReasonNotBound, claim.Name,
-			"the pod of claim %s is no longer ready; acquire it and wait", claim.Name)
+		return nil, nil, podNotReady(claim)
 	}
 	return s, hostobjects.Addresses(s, pod.Status.PodIP), nil
+}
+
+func podNotReady(claim *sandbox.SandboxClaim) error {
+	return refusal.New(v1alpha1.StatusReasonNotBound, claim.Name,
+		"the pod of claim %s is no longer ready; acquire it and wait", claim.Name)
 }
 
 // Remembering makes a finder that reads each object once.

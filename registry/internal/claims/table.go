@@ -38,6 +38,7 @@ var columns = []metav1.TableColumnDefinition{
 	{Name: "Disruption", Type: "string", Description: "Why and when the sandbox last lost processes or files."},
 	{Name: "Settings", Type: "string", Description: "The image and the size that it has chosen instead of its class's, " +
 		"and no-network if it has given up the network."},
+	{Name: "Reuses", Type: "integer", Priority: 1, Description: "How many earlier claims have used its Sandbox."},
 }
 
 func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
@@ -50,7 +51,7 @@ func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Obj
 			claim.Name, callers.RuntimeOf(claim), claim.Spec.SessionID, claim.Spec.Handle, phase, reason,
 			warnings(claim), age,
 			printing.ClassName(claim.Spec.ClassRef), printing.Addresses(claim.Status.Addresses), idle, release(claim), disruption(claim),
-			cmp.Or(explain.Settings(&Versioned(claim).Spec), "<none>"),
+			cmp.Or(explain.Settings(&Versioned(claim).Spec), "<none>"), int64(claim.Status.Reuses),
 		}
 	})
 }

@@ -10,16 +10,17 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 )
 
-func TestTable_TheLastColumn_HasTheChosenImageSizeAndNetwork(t *testing.T) {
+func TestTable_TheLastColumns_HaveTheSettingsAndTheReuses(t *testing.T) {
 	for want, settings := range map[string]*sandbox.SandboxSettings{
 		"<none>":                             {AutoResume: true},
 		"image=task:1,memory=2Gi,no-network": {Image: "task:1", Memory: new(resource.MustParse("2Gi")), NoNetwork: true},
 	} {
 		claim := &sandbox.SandboxClaim{Spec: sandbox.SandboxClaimSpec{Settings: settings}}
+		claim.Status.Reuses = 2
 		table, err := tableConvertor{}.ConvertToTable(t.Context(), claim, nil)
 		require.NoError(t, err)
 		cells := table.Rows[0].Cells
 		require.Len(t, cells, len(table.ColumnDefinitions))
-		assert.Equal(t, want, cells[len(cells)-1])
+		assert.Equal(t, []any{want, int64(2)}, cells[len(cells)-2:])
 	}
 }

@@ -14,7 +14,9 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
+	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
@@ -27,6 +29,7 @@ const maxFinding = 256
 type TouchREST struct {
 	claims    *Store
 	pods      PodFinder
+	keys      func() keys.Ring
 	finding   *fairshare.Limit[string] // by namespace
 	variables *Variables
 	grants    *Grants
@@ -36,7 +39,7 @@ type TouchREST struct {
 func NewTouchREST(shared Shared) *TouchREST {
 	return &TouchREST{
 		claims: shared.Claims, pods: shared.Pods, finding: fairshare.New[string](maxFinding),
-		variables: shared.Variables, grants: shared.Grants, maxKeep: shared.MaxKeep,
+		variables: shared.Variables, grants: shared.Grants, maxKeep: shared.MaxKeep, keys: shared.Keys,
 	}
 }
 
@@ -120,9 +123,12 @@ func (r *TouchREST) write(ctx context.Context, claim *sandbox.SandboxClaim, spec
 // addAccess adds the pod's addresses and a link to the answer, if the touch asks for them.
 func (r *TouchREST) addAccess(ctx context.Context, claim *sandbox.SandboxClaim, body *sandbox.SandboxTouch) (err error) {
 	if body.Spec.FindPod {
-		if _, body.Status.PodAddresses, err = r.findPod(ctx, claim, claim.Namespace); err != nil {
+		s, addresses, err := r.findPod(ctx, claim, claim.Namespace)
+		if err != nil {
 			return err
 		}
+		body.Status.PodAddresses = addresses
+		body.Status.UseID = reuse.ID(s, r.keys)
 	}
 	if body.Spec.Link != nil {
 		if err := r.claims.Callers.CheckSubject(ctx, claim); err != nil {

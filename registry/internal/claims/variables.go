@@ -9,6 +9,8 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 )
@@ -74,5 +76,5 @@ func (v *Variables) sendToPod(ctx context.Context, claim *sandbox.SandboxClaim) 
 	if !found {
 		return fmt.Errorf("class %s has no toolServer", claim.Spec.ClassRef.Name)
 	}
-	return v.send(ctx, addresses[port.Name], values)
+	return v.send(poduse.WithID(ctx, reuse.ID(s, v.keys)), addresses[port.Name], values)
 }

@@ -7,6 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
@@ -45,6 +46,7 @@ func (a *acquisition) addPod(ctx context.Context, claim *sandbox.SandboxClaim, a
 		return
 	}
 	answer.PodAddresses = addresses
+	answer.UseID = reuse.ID(s, a.keys)
 	if port, found := s.Spec.Class.ToolPort(); found {
 		answer.ToolPort = port.Name
 	}

@@ -1,0 +1,152 @@
+package reuse
+
+import (
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/utils/ptr"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/imageid"
+	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
+)
+
+// keyDelay is well above the time after which every replica has read a new key.
+const keyDelay = time.Minute
+
+// Facts are the inputs for the decisions about a reusable pod.
+type Facts struct {
+	Sandbox *v1alpha1.Sandbox
+	Pod     *corev1.Pod
+	Keys    keys.Ring
+	// ToolsImage is that of new pods.
+	ToolsImage string
+	// Cordoned is true if the pod's node takes no new pods. Next needs it only for a free Sandbox.
+	Cordoned bool
+	// StoreSince is when the store was accepted in place of another, which may have recorded further uses.
+	StoreSince time.Time
+	Now        time.Time
+}
+
+// AtClaimEnd returns nil if the pod may serve another claim. It needs the whole pod, not the cache's copy.
+func (f Facts) AtClaimEnd() *Discard {
+	s := f.Sandbox
+	if s.Status.Phase != v1alpha1.SandboxReady || s.Suspends() || f.Pod.DeletionTimestamp != nil || !Serves(s, f.Pod) {
+		return discard(NotReady, "it was not ready when its claim ended")
+	}
+	unavailable := apimeta.FindStatusCondition(s.Status.Conditions, v1alpha1.ConditionReuseUnavailable)
+	switch part := survivor(f.Pod); {
+	case unavailable != nil:
+		return discard(Unavailable, "%s", unavailable.Message)
+	case s.Spec.Reuses+1 >= MaxUses:
+		return discard(LimitReached, "it has served %d claims", MaxUses)
+	case part != "":
+		return discard(PodChanged, "it has %s", part)
+	case f.Pod.Annotations[AnnotationPinned] != "":
+		return discard(Outdated, "it was created with the image of a snapshot, whose tag has moved")
+	}
+	return f.expired()
+}
+
+// expired returns why a pod that has served a claim gets no further one.
+func (f Facts) expired() *Discard {
+	switch {
+	case f.Now.Sub(f.Pod.CreationTimestamp.Time) >= MaxAge:
+		return discard(LimitReached, "it is older than %s", MaxAge)
+	case f.Cordoned:
+		return discard(NodeCordoned, "node %s takes no new pods", f.Pod.Spec.NodeName)
+	case f.Sandbox.Spec.ToolsImage != f.ToolsImage, f.Pod.Annotations[AnnotationKey] != f.Keys.Newest().ID(),
+		f.Pod.CreationTimestamp.Time.Before(f.StoreSince):
+		return discard(Outdated, "the server's tools image, key or store has changed since it was created")
+	}
+	return nil
+}
+
+// Step is what a reusable pod needs next.
+type Step int
+
+const (
+	Wait    Step = iota // for the kubelet
+	Restart             // lower the memory request to NextRequest
+	Open                // send the container its order
+	Serve               // nothing
+)
+
+// NextRequest returns the memory request of the container that follows a Sandbox's last use. The kubelet keys its
+// back-off by the resources, so no value may repeat, and a full node would defer a larger one.
+func NextRequest(s *v1alpha1.Sandbox) int64 { return s.Status.Use.MemoryRequest - 1 }
+
+// Next returns the pod's next step, unless it must be discarded.
+func (f Facts) Next() (Step, *Discard) {
+	s, use, c := f.Sandbox, f.Sandbox.Status.Use, ContainerOf(f.Pod)
+	if expired := f.expired(); expired != nil && s.Spec.ClaimRef == nil && s.Spec.Reuses > 0 {
+		return Wait, expired
+	}
+	switch _, hasKey := f.Keys.Find(f.Pod.Annotations[AnnotationKey]); {
+	case !hasKey && f.Now.Sub(f.Pod.CreationTimestamp.Time) < keyDelay:
+		return Wait, nil
+	case !hasKey:
+		return Wait, discard(Outdated, "the server no longer has the key that it trusts")
+	case use == nil && f.Pod.CreationTimestamp.Time.Before(f.StoreSince), use != nil && use.PodUID != f.Pod.UID:
+		return Wait, discard(PodChanged, "it may have served a claim that the store does not record")
+	case s.Unclean():
+		return f.nextWhileUnclean(c)
+	case Serves(s, f.Pod):
+		return Serve, nil
+	case use != nil && c.Requested != use.MemoryRequest:
+		return Wait, unexpectedRequest
+	case c.Running:
+		return Open, nil
+	}
+	return Wait, nil
+}
+
+var unexpectedRequest = discard(PodChanged, "its memory request is not the one that the server has set")
+
+// nextWhileUnclean trusts only the kubelet. The earlier container can answer at the pod's port, and can cause a restart
+// that the resize has yet to follow.
+func (f Facts) nextWhileUnclean(c Container) (Step, *Discard) {
+	s, use := f.Sandbox, f.Sandbox.Status.Use
+	asked := c.Requested == NextRequest(s)
+	replaced := asked && c.Running && c.ID != use.ContainerID && c.Granted == c.Requested && !c.Resizing
+	overdue := f.Now.Sub(FreedAt(s)) >= Timeout
+	switch {
+	case c.Deferred != "":
+		return Wait, discard(NotRestarted, "the kubelet did not resize it: %s", c.Deferred)
+	case overdue && asked && !replaced:
+		return Wait, discard(NotRestarted, "the kubelet did not replace its container within %s", Timeout)
+	case overdue, use.Original == "":
+		return Wait, discard(CleaningFailed, "it was not cleaned within %s", Timeout)
+	case c.Requested == use.MemoryRequest:
+		return Restart, nil
+	case !asked:
+		return Wait, unexpectedRequest
+	case c.Crashed:
+		return Wait, discard(NotRestarted, "its new container failed to start, or the kubelet is backing off")
+	case !replaced:
+		return Wait, nil
+	case !s.Spec.Class.RunsAsRoot() && !imageid.Same(c.ImageID, use.ImageID): // its /etc/passwd is the old image's
+		return Wait, discard(Outdated, "the tag of its image has moved")
+	}
+	return Open, nil
+}
+
+// NextUse returns the Sandbox's status.use for the container that is to be opened. For a new pod, it lacks Original.
+func (f Facts) NextUse() v1alpha1.SandboxUse {
+	c := ContainerOf(f.Pod)
+	first := v1alpha1.SandboxUse{PodUID: f.Pod.UID, ImageID: c.ImageID, KeyID: f.Pod.Annotations[AnnotationKey]}
+	use := ptr.Deref(f.Sandbox.Status.Use, first)
+	use.Number = f.Sandbox.Spec.Reuses
+	use.ContainerID = c.ID
+	use.MemoryRequest = c.Requested
+	return use
+}
+
+// Cordoned reports whether a node is cordoned, or an autoscaler is about to remove it.
+func Cordoned(node *corev1.Node) bool {
+	return node.Spec.Unschedulable || slices.ContainsFunc(node.Spec.Taints, func(taint corev1.Taint) bool {
+		return taint.Key == "ToBeDeletedByClusterAutoscaler" || taint.Key == "karpenter.sh/disrupted"
+	})
+}

@@ -1,0 +1,188 @@
+package sandboxes
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+)
+
+const (
+	// After maxNotRestarted pods of a class in a row were not restarted, its pods are not reused for reusePause.
+	maxNotRestarted = 3
+	reusePause      = 10 * time.Minute
+	// keyRecheck is how often a pod in use is checked against the server's keys, whose changes no event reports.
+	keyRecheck = time.Minute
+	// cordonTTL is how long the pods of a node share one read of it.
+	cordonTTL = time.Second
+)
+
+// classKey identifies a class in one namespace, because quotas and policies differ between namespaces.
+type classKey struct {
+	namespace string
+	ref       v1alpha1.ClassReference
+}
+
+func classOf(s *v1alpha1.Sandbox) classKey { return classKey{s.Namespace, s.Spec.ClassRef} }
+
+// restartFailures are those of one class since its last success.
+type restartFailures struct {
+	count int
+	last  string
+}
+
+func (r *Reconciler) restartFailuresOf(s *v1alpha1.Sandbox) restartFailures {
+	kept, _ := r.notRestarted.Get(classOf(s))
+	failures, _ := kept.(restartFailures)
+	return failures
+}
+
+func (r *Reconciler) reuseFacts(s *v1alpha1.Sandbox, pod *corev1.Pod) reuse.Facts {
+	return reuse.Facts{
+		Sandbox: s, Pod: pod, Keys: r.Keys(), ToolsImage: r.ToolsImage, StoreSince: r.StoreSince, Now: r.Clock.Now(),
+	}
+}
+
+// recycle frees a reusable Sandbox whose claim has ended, or deletes it if its pod may not serve another.
+// The claim is nil if it no longer exists.
+func (r *Reconciler) recycle(ctx context.Context, w *work, claim client.Object) error {
+	s := w.sandbox
+	if why := r.whyNotReusable(ctx, s, claim); why != nil {
+		return r.discardSandbox(ctx, s, why)
+	}
+	r.replacements.DeleteEntry(string(s.UID))
+	r.restores.Forget(client.ObjectKeyFromObject(s))
+	s.Spec.ClaimRef = nil
+	s.Spec.Reuses++
+	s.Spec.OperatingMode = ""
+	err := r.Own.Patch(ctx, s, client.MergeFromWithOptions(w.before, client.MergeFromWithOptimisticLock{}))
+	if setup.Refused(err) { // the earlier claim's processes must end all the same
+		return r.discardSandbox(ctx, w.before, &reuse.Discard{Reason: reuse.Unavailable, Message: err.Error()})
+	}
+	return asChanged(err)
+}
+
+// whyNotReusable does not retry a failed read, because the ended claim keeps its Connections meanwhile.
+func (r *Reconciler) whyNotReusable(ctx context.Context, s *v1alpha1.Sandbox, claim client.Object) *reuse.Discard {
+	if claim != nil && controllerutil.ContainsFinalizer(claim, v1alpha1.FinalizerForeground) {
+		return &reuse.Discard{Reason: reuse.Requested, Message: "its claim was deleted in the foreground"}
+	}
+	pod := &corev1.Pod{}
+	obstacle, err := r.checkFullRoot(ctx, s)
+	switch err := cmp.Or(err, client.IgnoreNotFound(r.Host.Live.Get(ctx, podKey(s), pod))); {
+	case err != nil:
+		return &reuse.Discard{Reason: reuse.Unavailable, Message: err.Error()}
+	case obstacle.Exists():
+		return &reuse.Discard{Reason: reuse.Outdated, Message: obstacle.Message()}
+	}
+	facts := r.reuseFacts(s, pod)
+	facts.Cordoned = pod.Spec.NodeName != "" && r.isCordoned(ctx, pod.Spec.NodeName)
+	return facts.AtClaimEnd()
+}
+
+// advanceUse takes the next step for a reusable pod. It returns a copy that is not ready until its container may serve.
+func (r *Reconciler) advanceUse(ctx context.Context, w *work, pod *corev1.Pod) (_ *corev1.Pod, err error) {
+	s, facts := w.sandbox, r.reuseFacts(w.sandbox, pod)
+	w.requeueAfter = setup.Soonest(w.requeueAfter, keyRecheck)
+	if reuse.Idle(s) && s.Spec.Reuses > 0 {
+		facts.Cordoned = !s.Unclean() && lifecycle.IsFree(s) && r.isCordoned(ctx, pod.Spec.NodeName)
+		w.requeueAfter = setup.Soonest(w.requeueAfter, setup.Recheck)
+	}
+	step, why := facts.Next()
+	if pod.DeletionTimestamp != nil || hostobjects.PodEnded(pod) { // its replacement is backing off
+		step, why = reuse.Wait, nil
+	}
+	switch step {
+	case reuse.Restart:
+		why, err = r.restart(ctx, s, pod)
+	case reuse.Open:
+		why = r.open(facts)
+	case reuse.Wait, reuse.Serve:
+		r.orders.Forget(client.ObjectKeyFromObject(s))
+	}
+	if why != nil {
+		err = cmp.Or(r.discardPod(ctx, w.before, pod, why), errChanged)
+	}
+	r.reportReuse(s)
+	if !reuse.Serves(s, pod) {
+		pod = notReady(pod)
+	}
+	return pod, err
+}
+
+// notReady returns a copy of a reusable pod as a failing probe would leave it. Only then is its last exit reported.
+func notReady(pod *corev1.Pod) *corev1.Pod {
+	pod = pod.DeepCopy()
+	pod.Status.Conditions = slices.DeleteFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+	})
+	for i := range pod.Status.ContainerStatuses {
+		pod.Status.ContainerStatuses[i].Ready = false
+	}
+	return pod
+}
+
+// restart asks the kubelet to replace a pod's container.
+func (r *Reconciler) restart(ctx context.Context, s *v1alpha1.Sandbox, pod *corev1.Pod) (*reuse.Discard, error) {
+	resized := pod.DeepCopy()
+	reuse.SetMemoryRequest(resized, reuse.NextRequest(s))
+	patch := client.StrategicMergeFrom(pod, client.MergeFromWithOptimisticLock{})
+	err := r.Host.SubResource("resize").Patch(ctx, resized, patch)
+	switch {
+	case apierrors.IsConflict(err):
+		return nil, errChanged
+	case setup.Refused(err), apierrors.IsNotFound(err):
+		return &reuse.Discard{Reason: reuse.NotRestarted, Message: fmt.Sprint("its resize was refused: ", err)}, nil
+	case err != nil:
+		return &reuse.Discard{Reason: reuse.Unavailable, Message: fmt.Sprint("its resize failed: ", err)}, nil
+	case reuse.ContainerOf(resized).Requested != reuse.NextRequest(s):
+		return &reuse.Discard{Reason: reuse.NotRestarted, Message: "a webhook has changed its resize"}, nil
+	}
+	return nil, nil
+}
+
+// reportReuse sets the condition ReuseUnavailable while the restarts of a Sandbox's class keep failing.
+func (r *Reconciler) reportReuse(s *v1alpha1.Sandbox) {
+	switch failures := r.restartFailuresOf(s); {
+	case s.Status.Use != nil && s.Status.Use.Original == "": // open has set it for good
+	case failures.count >= maxNotRestarted:
+		r.setReuseUnavailable(s, reuse.NotRestarted, fmt.Sprintf(
+			"reuse is paused for %s, because %d pods in a row were not restarted. The last one: %s",
+			reusePause, maxNotRestarted, failures.last))
+	default:
+		apimeta.RemoveStatusCondition(&s.Status.Conditions, v1alpha1.ConditionReuseUnavailable)
+	}
+}
+
+func (r *Reconciler) setReuseUnavailable(s *v1alpha1.Sandbox, reason reuse.Reason, message string) {
+	r.setCondition(s, metav1.Condition{
+		Type: v1alpha1.ConditionReuseUnavailable, Status: metav1.ConditionTrue, Reason: string(reason),
+		Message: lifecycle.Clip(message, 1024),
+	})
+}
+
+// isCordoned also returns true if the node cannot be read.
+func (r *Reconciler) isCordoned(ctx context.Context, name string) bool {
+	if cordoned, known := r.cordoned.Get(name); known {
+		return cordoned.(bool)
+	}
+	var nodes corev1.NodeList // the server may list nodes, but not get them
+	err := r.Host.Live.List(ctx, &nodes, client.MatchingFields{"metadata.name": name})
+	cordoned := err != nil || len(nodes.Items) == 0 || reuse.Cordoned(&nodes.Items[0])
+	r.cordoned.Set(name, cordoned, cordonTTL)
+	return cordoned
+}
