@@ -121,6 +121,7 @@ func (d *doctor) prove(ctx context.Context) {
 		step{name: "User namespaces", run: t.userNamespaces, needs: started},
 		step{name: "Full root", run: d.fullRoot, needs: []string{checkAPIService, checkKinds}},
 		step{name: "Snapshots", run: d.snapshots, needs: []string{checkAPIService}},
+		step{name: "Reuse", run: t.reuse, needs: started},
 		step{name: "DNS", run: t.dns, needs: started},
 		step{name: "Egress proxy", run: t.egressProxy, needs: started},
 		step{name: "Storage", run: t.storage, needs: started},

@@ -25,7 +25,7 @@ const (
 
 // snapshots checks the store if a class needs it. It takes no snapshot.
 func (d *doctor) snapshots(ctx context.Context) (Check, error) {
-	class, err := d.classWithSnapshots(ctx)
+	class, err := d.classWith(ctx, func(spec v1alpha1.SandboxClassSpec) bool { return spec.Snapshots })
 	if err != nil || class == "" {
 		return passed("no class asks for them"), err
 	}
@@ -85,20 +85,20 @@ func (d *doctor) bucketProblem(ctx context.Context, pod *corev1.Pod) (string, er
 	return "", fmt.Errorf("it returned %s, so it may be of an older release", response.Status)
 }
 
-// classWithSnapshots describes one class that has snapshots; empty if there is none.
-func (d *doctor) classWithSnapshots(ctx context.Context) (string, error) {
+// classWith describes one class that has a feature; empty if there is none.
+func (d *doctor) classWith(ctx context.Context, feature func(v1alpha1.SandboxClassSpec) bool) (string, error) {
 	var own v1alpha1.SandboxClassList
 	var shared v1alpha1.ClusterSandboxClassList
 	if err := cmp.Or(d.Objects.List(ctx, &own), d.Objects.List(ctx, &shared)); err != nil {
 		return "", err
 	}
 	for _, class := range own.Items {
-		if class.Spec.Snapshots {
+		if feature(class.Spec) {
 			return fmt.Sprintf("SandboxClass %s in namespace %s", class.Name, class.Namespace), nil
 		}
 	}
 	for _, class := range shared.Items {
-		if class.Spec.Snapshots {
+		if feature(class.Spec.SandboxClassSpec) {
 			return "ClusterSandboxClass " + class.Name, nil
 		}
 	}

@@ -29,7 +29,7 @@ const (
 	toolPort     = "mcp"
 
 	// The sandboxes of a trial. Each has a class of the same name.
-	plain, connected, withVolume = "plain", "connected", "workspace"
+	plain, connected, withVolume, reused = "plain", "connected", "workspace", "reused"
 
 	// minCleanupTime is how long doctor waits for its namespace to go, however short the timeout is.
 	minCleanupTime = 2 * time.Minute
@@ -169,7 +169,7 @@ func (t *trial) omniaObjects() []client.Object {
 		}}
 	}
 	var sandboxes []any
-	for _, name := range []string{plain, connected, withVolume} {
+	for _, name := range []string{plain, connected, withVolume, reused} {
 		sandboxes = append(sandboxes, fields{"name": name, "classRef": fields{"kind": "SandboxClass", "name": name}})
 	}
 	return []client.Object{

@@ -30,6 +30,7 @@ type Facts struct {
 	Runtime  *omniav1alpha1.AgentRuntime
 	Siblings []v1alpha1.SandboxClaim // all claims of the runtime
 	Events   []corev1.Event          // of the Sandbox's pod
+	Discards []corev1.Event          // about the runtime's pods that were not reused
 	Now      time.Time
 	// ClassChanged is true if the class is known to differ from the Sandbox's copy.
 	ClassChanged bool
@@ -134,6 +135,7 @@ func (f Facts) details() (out []Detail) {
 	} else if s != nil {
 		add("Pod", "%s", s.Status.PodName)
 	}
+	out = append(out, f.reuseDetails()...)
 	if mount := spec.Mounted(); mount.Role != v1alpha1.MountRoleScratch {
 		add("Mount", "%s", mounts.Describe(mount))
 	}

@@ -244,6 +244,13 @@ func TestAllow_AClassWithFullRoot_KeepsAllElse(t *testing.T) {
 	assert.Equal(t, want, &class.Spec)
 }
 
+func TestInit_Reuse_IsOptIn_AndHasNoServiceOrWorkspace(t *testing.T) {
+	assert.False(t, printedClass(t, "--evaluations --no-network").Spec.Reuse)
+	spec := printedClass(t, "--reuse --e2b").Spec
+	assert.True(t, spec.Reuse && spec.GatewayOnly)
+	assert.Nil(t, spec.Filesystem.Workspace)
+}
+
 func TestInit_GatewayOnly_IsOptIn(t *testing.T) {
 	assert.False(t, printedClass(t, "").Spec.GatewayOnly)
 	assert.True(t, printedClass(t, "--gateway-only").Spec.GatewayOnly)

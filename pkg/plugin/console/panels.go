@@ -40,11 +40,17 @@ func (c *Console) claimAndSandbox(r *http.Request) (*v1alpha1.SandboxClaim, *v1a
 }
 
 func (c *Console) claimLog(r *http.Request) (view, error) {
-	_, s, err := c.claimAndSandbox(r)
+	claim, s, err := c.claimAndSandbox(r)
 	if err != nil {
 		return view{}, err
 	}
-	return c.log(r.Context(), s, v1alpha1.SandboxContainer)
+	panel, err := c.log(r.Context(), s, v1alpha1.SandboxContainer)
+	if s != nil && s.Reusable() { // another claim may have got the pod meanwhile
+		if s, err := c.Commands.SandboxOf(r.Context(), claim, s.Name); s == nil {
+			return remark("There is no log, because the sandbox has ended."), err
+		}
+	}
+	return panel, err
 }
 
 func (c *Console) sessionLog(r *http.Request) (view, error) {
@@ -60,7 +66,7 @@ func (c *Console) sessionLog(r *http.Request) (view, error) {
 }
 
 func (c *Console) log(ctx context.Context, s *v1alpha1.Sandbox, container string) (view, error) {
-	if s == nil || s.Suspends() || s.Status.NodeName == "" {
+	if s == nil || s.Suspends() || s.Unclean() || s.Status.NodeName == "" {
 		return remark("There is no log, because no pod is running."), nil
 	}
 	text, err := c.tail(ctx, s.Namespace, s.Status.PodName, container, logLines)

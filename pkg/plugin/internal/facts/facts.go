@@ -11,6 +11,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/explain"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
@@ -30,6 +31,9 @@ func OfClaim(ctx context.Context, c *cluster.Client, claim *v1alpha1.SandboxClai
 	}
 	if claim.Spec.Enrolment != nil {
 		return f, errors.Join(podErr, classErr)
+	}
+	if podErr == nil && f.Class != nil && f.Class.Reuse {
+		f.Discards, podErr = discards(ctx, c, claim.RuntimeName())
 	}
 	runtime := &omniav1alpha1.AgentRuntime{}
 	runtimeErr := c.Get(ctx, claim.RuntimeName(), runtime)
@@ -68,6 +72,14 @@ func podEvents(ctx context.Context, c *cluster.Client, s *v1alpha1.Sandbox) ([]c
 	var events corev1.EventList
 	err := c.Objects.List(ctx, &events, client.InNamespace(c.Namespace),
 		client.MatchingFields{"involvedObject.name": s.Status.PodName})
+	return lifecycle.EventsOfUse(s, events.Items), err
+}
+
+// discards returns the Events about a runtime's pods that were not reused.
+func discards(ctx context.Context, c *cluster.Client, runtime string) ([]corev1.Event, error) {
+	var events corev1.EventList
+	err := c.Objects.List(ctx, &events, client.InNamespace(c.Namespace),
+		client.MatchingFields{"involvedObject.name": runtime, "reason": reuse.EventDiscarded})
 	return events.Items, err
 }
 

@@ -66,17 +66,15 @@ func SandboxOf(ctx context.Context, c *cluster.Client, holder metav1.Object, nam
 	return s, nil
 }
 
-// PodOf finds a claim, and the name of its pod. The pod need not be ready: that is when a person wants to look into it.
-func PodOf(ctx context.Context, c *cluster.Client, name string) (*v1alpha1.SandboxClaim, string, error) {
+// PodOf finds a claim, and its Sandbox if that has a pod. The pod need not be ready: that is when a person wants to
+// look into it.
+func PodOf(ctx context.Context, c *cluster.Client, name string) (*v1alpha1.SandboxClaim, *v1alpha1.Sandbox, error) {
 	claim, err := Claim(ctx, c, name)
 	if err != nil {
-		return nil, "", err
+		return nil, nil, err
 	}
 	s, err := RunningSandbox(ctx, c, claim)
-	if err != nil {
-		return nil, "", err
-	}
-	return claim, s.Status.PodName, nil
+	return claim, s, err
 }
 
 // RunningSandbox returns a claim's Sandbox, or an error if that has no pod.

@@ -55,8 +55,8 @@ func (a *podAccess) mayOnPods(ctx context.Context, verb, subresource string) err
 }
 
 // usePod finds a claim's pod, and keeps the claim from expiring while a person uses a subresource of the pod.
-func (a *podAccess) usePod(ctx context.Context, name, subresource string, use func(pod string) error) error {
-	claim, pod, err := lookup.PodOf(ctx, a.cluster, name)
+func (a *podAccess) usePod(ctx context.Context, name, subresource string, use func(*v1alpha1.Sandbox) error) error {
+	claim, s, err := lookup.PodOf(ctx, a.cluster, name)
 	if err != nil {
 		return err
 	}
@@ -65,11 +65,11 @@ func (a *podAccess) usePod(ctx context.Context, name, subresource string, use fu
 	}
 	defer a.keepInUse(ctx, claim)()
 	if subresource == "exec" {
-		if pod, err = a.awaitToolServer(ctx, claim); err != nil {
+		if s, err = a.awaitToolServer(ctx, claim); err != nil {
 			return err
 		}
 	}
-	return use(pod)
+	return use(s)
 }
 
 // keepInUse keeps a claim from expiring until stop is called.
@@ -85,35 +85,35 @@ func (a *podAccess) keepInUse(ctx context.Context, claim *v1alpha1.SandboxClaim)
 // toolServerTimeout is how long a command waits for a sandbox's tool server.
 const toolServerTimeout = 2 * canary.Timeout
 
-// awaitToolServer returns a claim's pod once a command may run in it. A container with the tool server starts before
-// its NetworkPolicy is enforced, and only that server's readiness tells when it is.
-func (a *podAccess) awaitToolServer(ctx context.Context, claim *v1alpha1.SandboxClaim) (pod string, err error) {
+// awaitToolServer returns a claim's Sandbox once a command may run in it. A container with the tool server starts
+// before its NetworkPolicy is enforced, and only that server's readiness tells when it is.
+func (a *podAccess) awaitToolServer(ctx context.Context, claim *v1alpha1.SandboxClaim) (*v1alpha1.Sandbox, error) {
 	progress, began := terminal.NewProgress(a.ErrOut), a.cluster.Clock.Now()
 	defer progress.Show("")
 	for {
 		s, err := lookup.RunningSandbox(ctx, a.cluster, claim)
 		if err != nil {
-			return "", err
+			return nil, err
 		}
 		ready := v1alpha1.ReadyCondition(s.Status.Conditions)
 		// kubectl exec bypasses the tool server, so it could run on half a restore. A pooled Sandbox is still Ready for
 		// a moment after a claim with a snapshot has got it.
 		if claim.Snapshot() != nil && s.Status.Restored == nil || ready.Reason == v1alpha1.ReasonRestoring {
-			return "", fmt.Errorf("the snapshot of claim %s has not been restored. It is %s\n"+
+			return nil, fmt.Errorf("the snapshot of claim %s has not been restored. It is %s\n"+
 				"See kubectl sandbox why %[1]s -n %[3]s",
 				claim.Name, explain.Progress(explain.Facts{Claim: claim}), a.cluster.Namespace)
 		}
 		if !hostobjects.ProbesToolServer(&s.Spec.Class) || s.Status.Phase == v1alpha1.SandboxReady {
-			return s.Status.PodName, nil
+			return s, nil
 		}
 		if s.Status.Phase == v1alpha1.SandboxFailed || a.cluster.Clock.Since(began) >= toolServerTimeout {
-			return "", fmt.Errorf("the sandbox of claim %s is not ready, so it may not be isolated yet (%s): %s\n"+
+			return nil, fmt.Errorf("the sandbox of claim %s is not ready, so it may not be isolated yet (%s): %s\n"+
 				"See kubectl sandbox why %[1]s -n %[4]s",
 				claim.Name, ready.Reason, terminal.OneLine(ready.Message), a.cluster.Namespace)
 		}
 		progress.Show("Waiting for the sandbox: " + ready.Message)
 		if err := poll.Sleep(ctx, a.cluster.Clock, poll.Interval); err != nil {
-			return "", err
+			return nil, err
 		}
 	}
 }
@@ -128,9 +128,12 @@ func (a *podAccess) touch(ctx context.Context, claim *v1alpha1.SandboxClaim) err
 }
 
 // execPrefix returns what gives a command the same environment as an agent's; nothing if the pod does not offer that.
-func (a *podAccess) execPrefix(ctx context.Context, name string) []string {
+func (a *podAccess) execPrefix(ctx context.Context, s *v1alpha1.Sandbox) []string {
+	if s.Reusable() { // the pod may have gone to another claim by the time kubectl reaches it
+		return []string{v1alpha1.ToolsProgram, "exec", fmt.Sprint("--use=", s.Spec.Reuses), "--"}
+	}
 	pod := &corev1.Pod{}
-	if a.cluster.Get(ctx, name, pod) != nil || pod.Annotations[v1alpha1.AnnotationExec] != "true" {
+	if a.cluster.Get(ctx, s.Status.PodName, pod) != nil || pod.Annotations[v1alpha1.AnnotationExec] != "true" {
 		return nil // kubectl reports the error
 	}
 	return []string{v1alpha1.ToolsProgram, "exec", "--"}

@@ -51,11 +51,12 @@ func (o *cpOptions) run(cmd *cobra.Command, args []string) error {
 		return fmt.Errorf("the path after %q is empty: write . for the working folder", claim+":")
 	}
 	path = filepath.ToSlash(path)
-	return o.usePod(cmd.Context(), claim, "exec", func(pod string) error {
+	return o.usePod(cmd.Context(), claim, "exec", func(s *v1alpha1.Sandbox) error {
+		pod := s.Status.PodName
 		isRoot, hasFullRoot := o.rootOf(cmd.Context(), pod)
 		var prefix []string
-		if hasFullRoot { // the container runs as root, which may not be the class's user
-			prefix = o.execPrefix(cmd.Context(), pod)
+		if hasFullRoot || s.Reusable() { // with full root, the container's user may not be the class's
+			prefix = o.execPrefix(cmd.Context(), s)
 		}
 		o.copier.Exec = o.execIn(cmd, pod, prefix)
 		if isRemote(args[0]) {

@@ -1,8 +1,9 @@
 package pods
 
 import (
-	"context"
 	"fmt"
+	"io"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -38,7 +39,7 @@ func NewLogsCommand(f *cli.Factory) *cobra.Command {
 }
 
 func (o *logsOptions) run(cmd *cobra.Command, args []string) error {
-	container, err := o.logOf(cmd.Context(), args[0])
+	container, err := o.logOf(cmd, args[0])
 	if err != nil {
 		return err
 	}
@@ -49,14 +50,18 @@ func (o *logsOptions) run(cmd *cobra.Command, args []string) error {
 }
 
 // logOf returns kubectl's arguments for the main container of a claim or a session.
-func (o *logsOptions) logOf(ctx context.Context, name string) ([]string, error) {
+func (o *logsOptions) logOf(cmd *cobra.Command, name string) ([]string, error) {
+	ctx := cmd.Context()
 	_, session, err := lookup.ClaimOrSession(ctx, o.cluster, name)
 	if err != nil {
 		return nil, err
 	}
 	if session == nil {
-		_, pod, err := lookup.PodOf(ctx, o.cluster, name)
-		return []string{inSandbox, pod}, err
+		claim, s, err := lookup.PodOf(ctx, o.cluster, name)
+		if err != nil {
+			return nil, err
+		}
+		return []string{inSandbox, s.Status.PodName}, o.confineToUse(cmd, claim, s)
 	}
 	s, err := lookup.SandboxOf(ctx, o.cluster, session, session.Status.SandboxName)
 	if err != nil {
@@ -67,4 +72,35 @@ func (o *logsOptions) logOf(ctx context.Context, name string) ([]string, error) 
 			name, session.Status.Phase, o.cluster.Namespace)
 	}
 	return []string{"--container=" + v1alpha1.AgentContainer, s.Status.PodName}, nil
+}
+
+// confineToUse keeps the logs of other claims of a reusable pod from being printed.
+func (o *logsOptions) confineToUse(cmd *cobra.Command, claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) error {
+	switch previous, _ := cmd.Flags().GetBool("previous"); {
+	case !s.Reusable():
+		return nil
+	case s.Unclean():
+		return fmt.Errorf("claim %s has no log yet, because its pod is being cleaned: try again", claim.Name)
+	case previous && s.Spec.Reuses > 0 && s.Status.LastDisruption == nil:
+		return fmt.Errorf("the sandbox of claim %s has not restarted: leave out --previous", claim.Name)
+	}
+	// kubectl stays with one container. If the claim has the pod when the first line arrives, it is the right one.
+	o.kubectl.Streams.Out = checkedWriter{o.Out, sync.OnceValue(func() error {
+		_, err := lookup.RunningSandbox(cmd.Context(), o.cluster, claim)
+		return err
+	})}
+	return nil
+}
+
+// checkedWriter writes nothing if its check fails.
+type checkedWriter struct {
+	to    io.Writer
+	check func() error
+}
+
+func (w checkedWriter) Write(data []byte) (int, error) {
+	if err := w.check(); err != nil {
+		return 0, err
+	}
+	return w.to.Write(data)
 }

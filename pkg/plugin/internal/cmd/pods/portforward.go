@@ -48,7 +48,7 @@ func NewPortForwardCommand(f *cli.Factory) *cobra.Command {
 
 // run uses the tool server's tunnel for a class with a RuntimeClass. kubectl connects in the pod's network
 // namespace on the node, where nothing listens under gVisor or Kata. It still serves what the tunnel cannot, because
-// it works with other RuntimeClasses.
+// it works with other RuntimeClasses. A reusable pod gets only the tunnel, because kubectl would outlast the claim.
 func (o *portForwardOptions) run(cmd *cobra.Command, args []string) error {
 	name, ports := args[0], args[1:]
 	ctx := cmd.Context()
@@ -60,7 +60,7 @@ func (o *portForwardOptions) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	if class := &s.Spec.Class; class.RuntimeClassName != nil {
+	if class := &s.Spec.Class; class.RuntimeClassName != nil || s.Reusable() {
 		pairs, err := parsePortPairs(ports, class)
 		if err != nil {
 			return err
@@ -69,13 +69,16 @@ func (o *portForwardOptions) run(cmd *cobra.Command, args []string) error {
 		if unusable == nil {
 			return o.forwardByTunnel(ctx, claim, toolServer, pairs)
 		}
+		if s.Reusable() {
+			return fmt.Errorf("a class with reuse forwards ports only through its tool server, but %w", unusable)
+		}
 		fmt.Fprintf(o.ErrOut,
 			"Warning: using kubectl port-forward, which cannot reach a sandbox under gVisor or Kata, "+
 				"because %s\n", terminal.OneLine(unusable.Error()))
 	}
-	return o.usePod(ctx, name, "portforward", func(pod string) error {
+	return o.usePod(ctx, name, "portforward", func(s *v1alpha1.Sandbox) error {
 		return o.kubectl.Run(cmd, nil, "port-forward",
-			slices.Concat(kubectl.GivenFlags(cmd.LocalFlags()), []string{pod}, ports)...)
+			slices.Concat(kubectl.GivenFlags(cmd.LocalFlags()), []string{s.Status.PodName}, ports)...)
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cli"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/lookup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/terminal"
@@ -41,8 +42,8 @@ func (a *podAccess) shell(cmd *cobra.Command, claim string, command []string) er
 	if len(command) == 0 {
 		command = anyShell
 	}
-	return a.usePod(cmd.Context(), claim, "exec", func(pod string) error {
+	return a.usePod(cmd.Context(), claim, "exec", func(s *v1alpha1.Sandbox) error {
 		return a.kubectl.Run(cmd, a.In, "exec",
-			slices.Concat(flags, []string{pod, "--"}, a.execPrefix(cmd.Context(), pod), command)...)
+			slices.Concat(flags, []string{s.Status.PodName, "--"}, a.execPrefix(cmd.Context(), s), command)...)
 	})
 }

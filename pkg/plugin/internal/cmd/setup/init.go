@@ -93,6 +93,7 @@ type initOptions struct {
 	Root, E2B, HasOmnia  bool
 	FullRoot, Snapshots  bool
 	GatewayOnly          bool
+	Reuse                bool
 	Evaluations          bool
 	Allowed              allowedSettings
 	impliedOptions
@@ -116,10 +117,10 @@ func (o *initOptions) MaxConcurrent() int {
 	return sandboxesInUse + o.Pool
 }
 
-// HasWorkspace reports whether the class has a workspace, for a project or for a pause to keep. Full root and
-// snapshots rule one out.
+// HasWorkspace reports whether the class has a workspace, for a project or for a pause to keep. Full root,
+// snapshots and reuse rule one out.
 func (o *initOptions) HasWorkspace() bool {
-	return o.Project != "" || o.E2B && !o.FullRoot && !o.Snapshots
+	return o.Project != "" || o.E2B && !o.FullRoot && !o.Snapshots && !o.Reuse
 }
 
 // ProjectPath returns the project's directory on the workspace volume.
@@ -171,6 +172,8 @@ func NewInitCommand(f *cli.Factory) *cobra.Command {
 	cmd.Flags().BoolVar(&o.GatewayOnly, "gateway-only", false,
 		"Give sandboxes no Service, so that they can be reached "+
 			"only through the gateway and kubectl sandbox. They then use no cluster IPs")
+	cmd.Flags().BoolVar(&o.Reuse, "reuse", false, "Clean the pod of a sandbox that has ended and give it to the next, "+
+		"which is faster than a new pod. It implies --gateway-only. Such a class has no workspace")
 	cmd.Flags().StringVar(&o.Project, "project", "",
 		"Start each sandbox with a copy of the project of this `NAME` in /work. "+
 			"Its changes reach the project only when somebody approves them, .gitignore applies, "+
@@ -179,8 +182,8 @@ func NewInitCommand(f *cli.Factory) *cobra.Command {
 	o.addEvaluationsFlags(cmd.Flags())
 	cmd.Flags().BoolVar(&o.E2B, "e2b", false, "Match what code written for E2B expects: "+
 		"the user is named user, and a pause keeps its home directory /home/user. "+
-		"With --snapshots a pause keeps all files. With --full-root the user may use sudo, "+
-		"and a pause needs --snapshots")
+		"With --snapshots a pause keeps all files. With --full-root the user may use sudo. "+
+		"With that or --reuse, a pause needs --snapshots")
 	cmd.Flags().StringVar(&o.Workdir, "workdir", "",
 		"Start commands in this folder of the image, instead of the empty volume /work")
 	cmd.Flags().StringVar(&o.Memory, "memory", "512Mi", "The memory limit of a sandbox. "+
@@ -208,6 +211,10 @@ func (o *initOptions) complete(flags *pflag.FlagSet) (err error) {
 	if err := cmp.Or(o.completeEvaluations(flags), o.checkProject(flags)); err != nil {
 		return err
 	}
+	if o.Reuse && !o.GatewayOnly && flags.Changed("gateway-only") {
+		return errors.New("--reuse needs --gateway-only: leave out --gateway-only=false")
+	}
+	o.GatewayOnly = o.GatewayOnly || o.Reuse
 	if o.FullRoot && o.Root {
 		return errors.New("--root and --full-root cannot be combined: --root has no capabilities, " +
 			"and --full-root has a container's usual ones. Give one of them")
@@ -252,6 +259,7 @@ func (o *initOptions) checkProject(flags *pflag.FlagSet) error {
 	}{
 		{o.FullRoot, "full-root", "a class with full root has no workspace"},
 		{o.Snapshots, "snapshots", "a class with snapshots has no workspace"},
+		{o.Reuse, "reuse", "a class with reuse has no workspace"},
 		{o.E2B, "e2b", "its workspace is the user's home directory"},
 		{o.Pool > 0, "pool", "a sandbox copies the project when it starts"},
 		{o.Workdir != "", "workdir", "commands start in the copy of the project"},
