@@ -56,7 +56,7 @@ func (n installed) coldStarts(ctx context.Context) (_ report.Section, err error)
 	if err != nil {
 		return section, err
 	}
-	peer, stop, err := n.startPeer(ctx)
+	peer, stop, err := n.startPeer(ctx, withService)
 	if err != nil {
 		return section, err
 	}
@@ -201,7 +201,7 @@ type peerWithTools struct {
 }
 
 // startPeer gives the peer the fastest pod that has the tool server: it has no init container, and no entry in /etc/passwd.
-func (n installed) startPeer(ctx context.Context) (_ peerWithTools, stop func() error, _ error) {
+func (n installed) startPeer(ctx context.Context, service bool) (_ peerWithTools, stop func() error, _ error) {
 	class, err := n.initClass(ctx)
 	if err != nil {
 		return peerWithTools{}, nil, err
@@ -221,7 +221,7 @@ func (n installed) startPeer(ctx context.Context) (_ peerWithTools, stop func() 
 		stopWatching() // its CRDs go
 		return peer.Close()
 	}
-	p, err := n.furnishPeer(watching, pod.Spec, withService)
+	p, err := n.furnishPeer(watching, pod.Spec, service)
 	if err != nil {
 		return peerWithTools{}, nil, errors.Join(err, stop())
 	}
@@ -239,16 +239,25 @@ func (p peerWithTools) firstCommand(ctx context.Context, turn int) (time.Duratio
 	return took, p.claims().remove(ctx, name)
 }
 
-func (p peerWithTools) claimAndRun(ctx context.Context, name string) error {
+// claim returns the URL of a new claim's tool server.
+func (p peerWithTools) claim(ctx context.Context, name string) (string, error) {
 	if err := p.claims().make(ctx, name); err != nil {
-		return err
+		return "", err
 	}
 	addresses, _, _ := unstructured.NestedStringSlice(p.timelines.now(peerKey(peerClaim, name)).peer, "status", "sandbox", "podIPs")
 	if len(addresses) == 0 {
-		return errors.New("the peer's claim is Ready, and names no pod IP")
+		return "", errors.New("the peer's claim is Ready, and names no pod IP")
+	}
+	return "http://" + net.JoinHostPort(addresses[0], p.port), nil
+}
+
+func (p peerWithTools) claimAndRun(ctx context.Context, name string) error {
+	base, err := p.claim(ctx, name)
+	if err != nil {
+		return err
 	}
 	caller := framework.ToolCaller{Client: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}}
-	return runTrue(ctx, caller, "http://"+net.JoinHostPort(addresses[0], p.port)+"/mcp")
+	return runTrue(ctx, caller, base+"/mcp")
 }
 
 // warmStarts measures the first command of a conversation that gets a free sandbox.
@@ -256,7 +265,7 @@ func (n installed) warmStarts(ctx context.Context) (_ report.Section, err error)
 	section := report.Section{ID: "commands-warm", Title: "From a pool, until the first command has answered",
 		About: "The pool is that of init --pool. It is full before each turn, and nothing else runs. The floor is an acquire from the same pool. " +
 			"agent-sandbox has a full pool too, and its command goes straight to the pod."}
-	peer, stop, err := n.startPeer(ctx)
+	peer, stop, err := n.startPeer(ctx, withService)
 	if err != nil {
 		return section, err
 	}

@@ -52,6 +52,15 @@ func (p pool) scale(ctx context.Context, replicas int) error {
 
 // settle scales the pool, and waits until this many sandboxes stand free, and the namespace has just so many others.
 func (p pool) settle(ctx context.Context, free, others int) error {
+	return p.scaleUntil(ctx, free, func(ctx context.Context) (bool, error) { return p.has(ctx, free+others) })
+}
+
+// fill is settle for sandboxes without a Service, in a namespace without others.
+func (p pool) fill(ctx context.Context, free int) error {
+	return p.scaleUntil(ctx, free, func(context.Context) (bool, error) { return true, nil })
+}
+
+func (p pool) scaleUntil(ctx context.Context, free int, settled wait.ConditionWithContextFunc) error {
 	if err := p.scale(ctx, free); err != nil {
 		return fmt.Errorf("scaling a %s: %w", p.object.GetKind(), err)
 	}
@@ -62,7 +71,7 @@ func (p pool) settle(ctx context.Context, free, others int) error {
 		if ready, _, err := unstructured.NestedInt64(p.object.Object, "status", "readyReplicas"); int(ready) != free {
 			return false, err
 		}
-		return p.has(ctx, free+others)
+		return settled(ctx)
 	})
 	if err != nil {
 		return fmt.Errorf("waiting for a %s of %d, whose status is %v: %w", p.object.GetKind(), free, p.object.Object["status"], err)

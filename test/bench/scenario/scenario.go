@@ -58,7 +58,7 @@ func All() []Scenario {
 			play: whenInstalled(part{play: installed.coldStarts}, part{[]string{fmt.Sprint("--pool=", poolSize)}, installed.warmStarts})},
 		{ID: "further", About: "further commands through the gateway, of one conversation and of 200, on the default installation", own: true, realNode: true,
 			full: true, play: whenInstalled(part{[]string{"--gateway-only"}, installed.furtherCommands})},
-		{ID: "tasks", About: "300 short tasks beside plain pods with exec, on the default installation", own: true,
+		{ID: "tasks", About: "300 short tasks in new and reused pods, beside plain pods and agent-sandbox", own: true,
 			realNode: true, full: true, play: whenInstalled(part{[]string{"--gateway-only"}, installed.tasks})},
 		{ID: "fullroot", About: "a first command in a requested image, and a command as another user, on the default installation",
 			own: true, realNode: true, full: true,

@@ -10,9 +10,13 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/tools/remotecommand"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 	"github.com/altairalabs/omnia-sandboxes/test/measure"
 	"github.com/altairalabs/omnia-sandboxes/test/report"
@@ -20,64 +24,113 @@ import (
 
 const (
 	tasksInBurst, tasksAtOnce, commandsOfTask = 300, 30, 5
-	taskBursts                                = 3
+	taskBursts                                = 1
 	acquireAttempts                           = 5
 
 	thePlainPods = "plain pods with exec"
 )
 
 // tasks measures bursts of short tasks, as an evaluation has them.
-func (n installed) tasks(ctx context.Context) (report.Section, error) {
+func (n installed) tasks(ctx context.Context) (_ report.Section, err error) {
 	section := report.Section{ID: "tasks", Title: "Short tasks on real pods",
-		About: "A task creates a sandbox without a pool, runs true in bash five times, and ends the sandbox, " +
-			"as the Python package does. Its class has gatewayOnly. The floor creates a pod without volumes or a " +
-			"NetworkPolicy, runs the commands by client-go's exec, and deletes the pod. A burst lasts until its last " +
-			"pod has gone."}
+		About: "A task creates a sandbox, runs true in bash five times, and ends the sandbox, as the Python package " +
+			"does. Its class has gatewayOnly, and no pool unless the row says so. A plain pod has no volumes or " +
+			"NetworkPolicy, and runs the commands by client-go's exec. agent-sandbox has the same tool server, " +
+			"which is called directly, and no Service. A pool has 30 sandboxes, and is full before its burst. " +
+			"A burst lasts until its last pod has gone, and free pods are deleted after the last task."}
 	if err := n.makeRoom(ctx); err != nil {
 		return section, err
 	}
 	n.caller.Client = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: tasksAtOnce}}
-	for i := range coldWarmUp + 1 {
-		if err := errors.Join(n.sandboxTask(ctx, numbered("warm-up", i)), n.awaitNoPods(ctx)); err != nil {
-			return section, err
-		}
-	}
-	const what = "300 tasks, 30 at once"
-	times, err := measure.InTurns(ctx, 0, taskBursts,
-		n.burstOfTasks("sandboxes", n.sandboxTask), n.burstOfTasks(thePlainPods, n.podTask))
+	ours, err := n.makePoolOf(ctx, initSandbox)
 	if err != nil {
 		return section, err
 	}
-	row := func(name string, ours, floor time.Duration, target *report.Target) {
-		section.Rows = append(section.Rows, report.Row{
-			What: what, Measure: name, Value: tasksInBurst / ours.Minutes(), Target: target,
-			Floor: new(tasksInBurst / floor.Minutes()), FloorName: thePlainPods,
-		})
+	peer, stop, err := n.startPeer(ctx, withoutService)
+	if err != nil {
+		return section, err
 	}
-	for i := range times[0] {
-		row(fmt.Sprint("tasks a minute in burst ", i+1), times[0][i], times[1][i], nil)
+	defer func() { err = errors.Join(err, stop()) }()
+	bursts := []taskBurst{
+		{name: "reused pods", task: n.sandboxTask, reuse: true},
+		{name: "reused pods with a pool", task: n.sandboxTask, reuse: true, pool: &ours},
+		{name: "new pods", task: n.sandboxTask},
+		{name: thePlainPods, task: n.podTask},
+		{name: thePeer + " with a pool", task: peer.task, pool: &peer.pool},
 	}
-	row("tasks a minute, median", times[0].At(0.5), times[1].At(0.5), report.AtLeast(1.5))
+	const reused, pooled, fresh, plain, theirs = 0, 1, 2, 3, 4
+	var paths []measure.Path
+	for i, burst := range bursts {
+		paths = append(paths, n.burstOfTasks(numbered("task", i), burst))
+	}
+	times, err := measure.InTurns(ctx, 0, n.turns(taskBursts), paths...)
+	if err != nil {
+		return section, err
+	}
+	row := func(of, floor int, target *report.Target) report.Row {
+		rate := func(i int) float64 { return tasksInBurst / times[i].At(0.5).Minutes() }
+		return report.Row{
+			What: "300 tasks, 30 at once, in " + bursts[of].name, Measure: "tasks a minute beside " + bursts[floor].name,
+			Value: rate(of), Floor: new(rate(floor)), FloorName: bursts[floor].name, Target: target,
+		}
+	}
+	section.Rows = []report.Row{
+		row(fresh, plain, nil), row(reused, fresh, report.AtLeast(2.5)), row(reused, plain, report.AtLeast(2)),
+		row(pooled, theirs, report.AtLeast(2)),
+	}
 	return section, nil
 }
 
-func (n installed) burstOfTasks(what string, task func(ctx context.Context, name string) error) measure.Path {
-	return measure.Path{Name: what, Take: func(ctx context.Context, turn int) (took time.Duration, err error) {
-		if err := pause(ctx, quietAfterPods/4); err != nil {
+// taskBurst is one way to run tasks.
+type taskBurst struct {
+	name  string
+	task  func(ctx context.Context, name string) error
+	reuse bool
+	pool  *pool // nil without one
+}
+
+// prepareBurst leaves no pods but those of the burst's pool.
+func (n installed) prepareBurst(ctx context.Context, prefix string, burst taskBurst) error {
+	_, err := n.Sandbox.SandboxV1alpha1().SandboxClasses(n.namespace).Patch(ctx, n.runtime+"-"+initSandbox,
+		types.MergePatchType, fmt.Appendf(nil, `{"spec":{"reuse":%t}}`, burst.reuse), metav1.PatchOptions{})
+	for i := 0; i <= coldWarmUp && err == nil; i++ {
+		err = errors.Join(burst.task(ctx, numbered(prefix+"-warm-up", i)), n.endBurst(ctx, burst))
+	}
+	if err == nil && burst.pool != nil {
+		err = burst.pool.fill(ctx, tasksAtOnce)
+	}
+	return errors.Join(err, pause(ctx, quietAfterPods/4))
+}
+
+// endBurst returns once no pod is left.
+func (n installed) endBurst(ctx context.Context, burst taskBurst) (err error) {
+	if burst.pool != nil {
+		err = burst.pool.scale(ctx, 0)
+	}
+	if burst.reuse {
+		err = errors.Join(err, n.Client.DeleteAllOf(ctx, &v1alpha1.Sandbox{}, client.InNamespace(n.namespace)))
+	}
+	return errors.Join(err, n.awaitNoPods(ctx))
+}
+
+func (n installed) burstOfTasks(prefix string, burst taskBurst) measure.Path {
+	return measure.Path{Name: burst.name, Take: func(ctx context.Context, turn int) (took time.Duration, err error) {
+		prefix := numbered(prefix, turn)
+		if err := n.prepareBurst(ctx, prefix, burst); err != nil {
 			return 0, err
 		}
-		err = n.profiles.during("a task in "+what, func() (int, error) {
+		err = n.profiles.during("a task in "+burst.name, func() (int, error) {
 			began := time.Now()
 			err := spread(ctx, tasksInBurst, tasksAtOnce, func(ctx context.Context, i int) error {
-				return task(ctx, numbered(numbered("task", turn), i))
+				return burst.task(ctx, numbered(prefix, i))
 			})
 			if err == nil {
-				err = n.awaitNoPods(ctx)
+				err = n.endBurst(ctx, burst)
 			}
 			took = time.Since(began)
 			return tasksInBurst, err
 		})
-		n.say("           %d tasks in %s took %s", tasksInBurst, what, took.Round(time.Second))
+		n.say("           %d tasks in %s took %s", tasksInBurst, burst.name, took.Round(time.Second))
 		return took, err
 	}}
 }
@@ -117,6 +170,19 @@ func streamTrue(ctx context.Context, sandbox framework.Streams) error {
 		return fmt.Errorf("the command did not succeed: %q", said)
 	}
 	return err
+}
+
+func (p peerWithTools) task(ctx context.Context, name string) error {
+	base, err := p.claim(ctx, name)
+	sandbox := framework.Streams{Client: &http.Client{Transport: &http.Transport{}}, Base: base}
+	defer sandbox.Client.CloseIdleConnections()
+	for i := 0; i < commandsOfTask && err == nil; i++ {
+		err = streamTrue(ctx, sandbox)
+	}
+	if err != nil {
+		return err
+	}
+	return p.caller.Delete(ctx, newObject(peerClaim, p.bareNamespace, name, nil))
 }
 
 func (n installed) podTask(ctx context.Context, name string) error {
