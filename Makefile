@@ -102,7 +102,7 @@ FOLDER_SUITES := $(patsubst test/suites/%/,test-%,$(sort $(dir $(wildcard test/s
 $(filter-out test-oldest-kubernetes,$(FOLDER_SUITES)): test-%: test-cluster
 	$(SUITE) ./test/suites/$* $(SUITE_ARGS)
 
-test-approval test-full-root test-images test-smoke test-snapshots test-templates: SUITE_ARGS := -parallel=4
+test-approval test-full-root test-images test-reuse test-smoke test-snapshots test-templates: SUITE_ARGS := -parallel=4
 test-install: SUITE_ARGS := ./test/monitoring -p=1
 test-upgrade-format-%: SUITE_ARGS := -earlier
 
@@ -181,14 +181,17 @@ test-coding-agent: ## Work in a Debian sandbox through the gateway, with other p
 test-full-root: ## Install Debian's packages as full root, and choose a sandbox's image, size and network
 test-snapshots: ## Take snapshots of real sandboxes, restore them, and fork a running PostgreSQL
 test-templates: ## Build Dockerfiles in real sandboxes, also while the server and the gateway are killed
+test-reuse: ## Hand real pods from one claim to the next, and look for what the earlier one has left
+test-handovers: ## Do that 1,000 times, while callers use the ended claims and the leader is killed
 test-snapshot-faults: ## Kill the server, the store and pods during transfers, fill the store, and damage an archive
 test-suspension-faults: ## Do the same to sandboxes that are being suspended with their whole disk, or resumed
 
 .PHONY: test-evaluations
-test-evaluations: test-inspect test-inspect-batch test-harbor test-scores test-oracles ## Test the providers for both evaluation harnesses
+test-evaluations: test-inspect test-inspect-batch test-inspect-reuse test-harbor test-scores test-oracles ## Test the providers for both evaluation harnesses
 
 test-inspect: ## Run Inspect AI's own checks and its evaluations on sandboxes
 test-inspect-batch: ## Run 200 samples of Inspect AI while a gateway replica and two pods are lost
+test-inspect-reuse: ## Run them on a full node, in new pods and in reused ones
 test-harbor: ## Run Harbor's trials on sandboxes, and follow the page "Run evaluations"
 test-scores: ## Run tasks in both harnesses whose scores depend on a difference from Docker
 test-oracles: ## Compare builds with buildah, and the reading of real evaluations with Docker Compose
@@ -199,9 +202,9 @@ test-quickstart: ## Run make install without privileges, through the cluster's r
 test-images: ## Pull, move and remove images, and break their registry, while sandboxes start and resume
 
 .PHONY: test-oldest-kubernetes
-test-oldest-kubernetes: ## Run the smoke test, full root and a snapshot on Kubernetes 1.34 with crun, which replaces the local cluster
+test-oldest-kubernetes: ## Run the smoke test, full root, reuse and a snapshot on Kubernetes 1.34 with crun, which replaces the local cluster
 	hack/install-packages.sh
-	hack/with-oldest-kubernetes.sh $(SUITE) -p=1 -parallel=4 ./test/suites/{full-root,oldest-kubernetes,smoke}
+	hack/with-oldest-kubernetes.sh $(SUITE) -p=1 -parallel=4 ./test/suites/{full-root,oldest-kubernetes,reuse,smoke}
 
 test-doctor: ## Run kubectl sandbox doctor on a healthy installation and on broken ones
 test-ha: ## Roll three replicas out and back, and stop their leader, while acquires run

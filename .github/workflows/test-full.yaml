@@ -41,6 +41,7 @@ jobs:
           - test-images
           - test-inspect
           - test-inspect-batch
+          - test-inspect-reuse
           - test-install
           - test-isolation
           - test-approval
@@ -54,6 +55,8 @@ jobs:
           - test-suspension-faults
           - test-snapshot-store
           - test-snapshots
+          - test-reuse
+          - test-handovers
           - test-upgrade-format-1
           - test-upgrade-format-2
           - test-upgrade-format-3

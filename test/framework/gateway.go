@@ -123,3 +123,10 @@ func (c ToolCaller) Run(ctx context.Context, url, command string) (string, error
 
 // GatewayOnly gives a class's sandboxes no Service.
 func GatewayOnly(s *v1alpha1.SandboxClassSpec) { s.GatewayOnly = true }
+
+// Reuse lets the pods of a class with the tool server serve several claims in turn.
+func Reuse(s *v1alpha1.SandboxClassSpec) {
+	s.GatewayOnly = true
+	s.Reuse = true
+	s.Readiness = nil
+}

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from inspect_ai.log import EvalLog, read_eval_log
+from inspect_ai.scorer import CORRECT, INCORRECT
 from inspect_ai.util import SandboxEnvironment
 from omnia_sandboxes import Sandbox, SandboxInfo
 from omnia_sandboxes.inspect_ai import OmniaSandboxEnvironment
@@ -79,6 +80,18 @@ def wait_until_nothing_is_left() -> None:
 def only_log() -> EvalLog:
     [file] = Path(os.environ["INSPECT_LOG_DIR"]).glob("*.eval")
     return read_eval_log(str(file))
+
+
+def assert_sums_are_scored(log: EvalLog, count: int) -> None:
+    assert log.status == "success"
+    samples = {sample.id: sample for sample in log.samples}
+    answers = {n: "none" if n % 7 == 0 else str(3 * n + (n % 5 == 0)) for n in range(1, count + 1)}
+    expected = {n: (answer, CORRECT if answer == str(3 * n) else INCORRECT) for n, answer in answers.items()}
+    scores = {n: sample.scores["answer_file"] for n, sample in samples.items()}
+    assert {n: (score.answer, score.value) for n, score in scores.items()} == expected
+    assert [n for n, sample in samples.items() if sample.error] == []
+    tool_results = [message for sample in log.samples for message in sample.messages if message.role == "tool"]
+    assert [result.error for result in tool_results if result.error] == []
 
 
 @asynccontextmanager

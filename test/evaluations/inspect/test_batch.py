@@ -6,10 +6,10 @@ import re
 from contextlib import suppress
 from pathlib import Path
 
-from inspect_ai.scorer import CORRECT, INCORRECT
 from omnia_sandboxes import Ended
 from support import (
     TASKS,
+    assert_sums_are_scored,
     busy_sandbox,
     connect,
     delete_pod,
@@ -75,17 +75,9 @@ def test_faults_are_retried_and_never_scored(inspect) -> None:
     assert process.wait(1500) == 0
 
     log = only_log()
-    assert log.status == "success"
-    samples = {sample.id: sample for sample in log.samples}
-    answers = {n: "none" if n % 7 == 0 else str(3 * n + (n % 5 == 0)) for n in range(1, SAMPLES + 1)}
-    expected = {n: (answer, CORRECT if answer == str(3 * n) else INCORRECT) for n, answer in answers.items()}
-    scores = {n: sample.scores["answer_file"] for n, sample in samples.items()}
-    assert {n: (score.answer, score.value) for n, score in scores.items()} == expected
-    assert [n for n, sample in samples.items() if sample.error] == []
-    tool_results = [message for sample in log.samples for message in sample.messages if message.role == "tool"]
-    assert [result.error for result in tool_results if result.error] == []
+    assert_sums_are_scored(log, SAMPLES)
 
-    first_errors = {n: sample.error_retries[0].message for n, sample in samples.items() if sample.error_retries}
+    first_errors = {sample.id: sample.error_retries[0].message for sample in log.samples if sample.error_retries}
     print("retried:", first_errors)
     assert first_errors[DELETED_BETWEEN_CALLS].startswith("Lost(")
     assert first_errors[DELETED_IN_COMMAND].startswith(("Lost(", "Interrupted("))

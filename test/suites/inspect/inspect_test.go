@@ -15,7 +15,7 @@ func TestEvaluations_Inspect(t *testing.T) {
 	require.NoError(t, err)
 	evaluation.ChecksTypes(e, "inspect")
 	evaluation.TestsProvider(e, "inspect", inspect, "",
-		"--ignore=test_batch.py --ignore=test_builds.py --ignore-glob=*_like_docker.py")
+		"--ignore=test_batch.py --ignore=test_reuse.py --ignore=test_builds.py --ignore-glob=*_like_docker.py")
 	t.Run("builds", func(t *testing.T) {
 		evaluation.TestsProvider(e.In(t), "inspect", inspect, "--snapshots", "test_builds.py")
 	})

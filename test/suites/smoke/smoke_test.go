@@ -24,6 +24,7 @@ func TestSmoke(t *testing.T) {
 		"a proposal":                   approvesAndPulls,
 		"an agent session":             runsASession,
 		"a fork":                       forksASandbox,
+		"a reused pod":                 reusesAPod,
 		"E2B's SDK":                    actor.Coder.UsesOlderE2B,
 	})
 }
@@ -102,6 +103,14 @@ func promotesAndUndoes(c actor.Coder) {
 func forksASandbox(c actor.Coder) {
 	c.Inits(framework.BusyboxImage, "--snapshots")
 	assert.Equal(c.T, "kept", c.RunsIn(c.Forks(c.Keeps()), "cat file"))
+}
+
+func reusesAPod(c actor.Coder) {
+	c.Inits(framework.BusyboxImage, "--reuse --pool 1")
+	c.Does("kubectl patch agentruntime -n $NS my-agent --type=merge -p 'spec: {sandbox: {maxConcurrent: 1}}'")
+	first := c.PodOfClaim(c.Keeps())
+	c.Does("kubectl delete sbclaim -n $NS --all")
+	assert.Contains(c.T, c.WithToken().RunsInSession("next", "hostname; ls"), `"stdout":"`+first.Name+`\n"`)
 }
 
 func runsASession(c actor.Coder) {

@@ -9,9 +9,11 @@ from support import NAMESPACE, kubectl, pod_of
 
 def restart_container(sandbox: Sandbox) -> None:
     pod = pod_of(sandbox)
+    count = "jsonpath={.status.containerStatuses[0].restartCount}"
+    before = int(kubectl("get", "pod", pod, "-o", count))
     # The exec may end with the container, so its exit code says nothing.
     subprocess.run(["kubectl", "exec", "--namespace", NAMESPACE, pod, "--", "kill", "1"], check=False)
-    kubectl("wait", "pod", pod, "--for=jsonpath={.status.containerStatuses[0].restartCount}=1", "--timeout=2m")
+    kubectl("wait", "pod", pod, f"--for={count}={before + 1}", "--timeout=2m")
 
 
 def delete_pod(sandbox: Sandbox) -> None:
