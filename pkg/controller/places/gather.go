@@ -28,13 +28,12 @@ func (r *Reconciler) gather(ctx context.Context, key types.NamespacedName) (plac
 	if places.Runtime, err = r.runtime(ctx, key); err != nil {
 		return nil, 0, err
 	}
-	if places.Claims, places.Sandboxes, err = setup.OfRuntime(ctx, r.Own, key); err != nil {
+	if err := r.pairs.read(ctx, r.Own, key, places); err != nil {
 		return nil, 0, err
 	}
 	if places.Pools, requeueAfter, err = r.pools(ctx, key, places); err != nil {
 		return nil, 0, err
 	}
-	places.SetAsideSettled()
 	if places.Sandboxes, err = r.withJustBound(ctx, places.Claims, places.Sandboxes); err != nil {
 		return nil, 0, err
 	}

@@ -41,6 +41,7 @@ const writers = 16
 type Reconciler struct {
 	setup.Clusters
 	cacheSync setup.CacheSync
+	pairs     pairCache
 	arrivals  arrivals
 	targets   targets
 }
@@ -249,6 +250,7 @@ func (r *Reconciler) createFor(ctx context.Context, claim *v1alpha1.SandboxClaim
 }
 
 func (r *Reconciler) create(ctx context.Context, s *v1alpha1.Sandbox) error {
+	r.pairs.invalidate(s) // the next reconcile may come before its event
 	err := r.Own.Create(ctx, s)
 	if err == nil {
 		klog.FromContext(ctx).V(2).Info("Created a Sandbox", "sandbox", klog.KObj(s), "pool", s.Spec.PoolName)

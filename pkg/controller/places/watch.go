@@ -30,10 +30,14 @@ func Add(ctx context.Context, to setup.Clusters) error {
 	}
 	r := &Reconciler{Clusters: to}
 	err := builder.ControllerManagedBy(to.Manager).Named("places").WithOptions(to.Options(workers)).
-		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxClaim{}, runtimeOfClaim, waitingFirst, competes(), predicate.Not(boundFromStart()))).
-		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.Sandbox{}, runtimeOfSandbox, nil, affectsPlaces(), predicate.Not(setup.Taken()))).
-		WatchesRawSource(setup.WatchBatched(to.Own.Cache, &v1alpha1.SandboxClaim{}, runtimeOfClaim, setup.TakenDelay, boundFromStart())).
-		WatchesRawSource(setup.WatchBatched(to.Own.Cache, &v1alpha1.Sandbox{}, runtimeOfSandbox, setup.TakenDelay, setup.Taken())).
+		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxClaim{}, runtimeOfClaim, waitingFirst,
+			invalidating(&r.pairs, competes()), predicate.Not(boundFromStart()))).
+		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.Sandbox{}, runtimeOfSandbox, nil,
+			invalidating(&r.pairs, affectsPlaces()), predicate.Not(setup.Taken()))).
+		WatchesRawSource(setup.WatchBatched(to.Own.Cache, &v1alpha1.SandboxClaim{}, runtimeOfClaim, setup.TakenDelay,
+			invalidating(&r.pairs, boundFromStart()))).
+		WatchesRawSource(setup.WatchBatched(to.Own.Cache, &v1alpha1.Sandbox{}, runtimeOfSandbox, setup.TakenDelay,
+			invalidating(&r.pairs, setup.Taken()))).
 		WatchesRawSource(setup.WatchRuntimes(to.Host.Cache, setup.Itself)).
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxPool{}, runtimeOfPool, nil, predicate.TypedGenerationChangedPredicate[*v1alpha1.SandboxPool]{})).
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxClass{}, withPools[*v1alpha1.SandboxClass](r), nil, specChanged[*v1alpha1.SandboxClass]())).

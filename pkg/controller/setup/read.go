@@ -9,6 +9,7 @@ import (
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 	toolscache "k8s.io/client-go/tools/cache"
 	"k8s.io/klog/v2"
 	"k8s.io/utils/ptr"
@@ -30,7 +31,7 @@ func IndexByRuntime(ctx context.Context, own cache.Cache) error {
 			if of, ok := o.(interface{ AgentName() string }); ok && of.AgentName() != "" {
 				return nil
 			}
-			return []string{o.(interface{ RuntimeName() string }).RuntimeName()}
+			return []string{o.(runtimeObject).RuntimeName()}
 		})
 		if err != nil {
 			return fmt.Errorf("indexing %T by AgentRuntime: %w", object, err)
@@ -42,22 +43,33 @@ func IndexByRuntime(ctx context.Context, own cache.Cache) error {
 // OfRuntime returns the claims and the Sandboxes of an AgentRuntime. They belong to the cache and must not be changed.
 func OfRuntime(ctx context.Context, own Cluster,
 	runtime types.NamespacedName) ([]*v1alpha1.SandboxClaim, []*v1alpha1.Sandbox, error) {
+	return NamedOfRuntime(ctx, own, runtime, nil)
+}
+
+// NamedOfRuntime is OfRuntime for the objects that have one of these names, or for all if the set is nil.
+func NamedOfRuntime(ctx context.Context, own Cluster, runtime types.NamespacedName,
+	names sets.Set[string]) ([]*v1alpha1.SandboxClaim, []*v1alpha1.Sandbox, error) {
 	// The Sandboxes are read first. A claim is removed before its Sandbox, so none of the claims that are read
 	// afterwards has lost its Sandbox that way.
-	sandboxes, err := indexed(ctx, own, &v1alpha1.Sandbox{}, &v1alpha1.SandboxList{}, runtime)
+	sandboxes, err := indexed(ctx, own, &v1alpha1.Sandbox{}, &v1alpha1.SandboxList{}, runtime, names)
 	if err != nil {
 		return nil, nil, fmt.Errorf("listing the Sandboxes of AgentRuntime %s: %w", runtime, err)
 	}
-	claims, err := indexed(ctx, own, &v1alpha1.SandboxClaim{}, &v1alpha1.SandboxClaimList{}, runtime)
+	claims, err := indexed(ctx, own, &v1alpha1.SandboxClaim{}, &v1alpha1.SandboxClaimList{}, runtime, names)
 	if err != nil {
 		return nil, nil, fmt.Errorf("listing the claims of AgentRuntime %s: %w", runtime, err)
 	}
 	return claims, sandboxes, nil
 }
 
-// indexed reads the index ByRuntime itself. Even without a deep copy, List would allocate a kilobyte for each object.
-func indexed[T client.Object](ctx context.Context, own Cluster, kind T, list client.ObjectList,
-	runtime types.NamespacedName) ([]T, error) {
+type runtimeObject interface {
+	client.Object
+	RuntimeName() string
+}
+
+// indexed reads the informer's store itself. Even without a deep copy, List would allocate a kilobyte for each object.
+func indexed[T runtimeObject](ctx context.Context, own Cluster, kind T, list client.ObjectList,
+	runtime types.NamespacedName, names sets.Set[string]) (out []T, _ error) {
 	// No runtime has this name. The list only waits until the cache has the controllers' own writes.
 	nothing := client.MatchingFields{ByRuntime: "-"}
 	if err := own.List(ctx, list, client.InNamespace(runtime.Namespace), nothing); err != nil {
@@ -67,11 +79,20 @@ func indexed[T client.Object](ctx context.Context, own Cluster, kind T, list cli
 	if err != nil {
 		return nil, err
 	}
-	// These are controller-runtime's names for the index of a field, and for its value in a namespace.
-	objects, err := informer.(toolscache.SharedIndexInformer).GetIndexer().ByIndex("field:"+ByRuntime, runtime.String())
-	out := make([]T, len(objects))
-	for i, object := range objects {
-		out[i] = object.(T)
+	store := informer.(toolscache.SharedIndexInformer).GetIndexer()
+	var objects []any
+	if names == nil {
+		// These are controller-runtime's names for the index of a field, and for its value in a namespace.
+		objects, err = store.ByIndex("field:"+ByRuntime, runtime.String())
+	}
+	for name := range names {
+		object, found, _ := store.GetByKey(runtime.Namespace + "/" + name) // a lookup in memory cannot fail
+		if found && object.(T).RuntimeName() == runtime.Name {
+			objects = append(objects, object)
+		}
+	}
+	for _, object := range objects {
+		out = append(out, object.(T))
 	}
 	return out, err
 }
