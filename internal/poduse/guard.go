@@ -38,6 +38,13 @@ func NewGuard(key string, execute func(Order) Report) (*Guard, error) {
 // Opened is closed once an order has succeeded.
 func (g *Guard) Opened() <-chan struct{} { return g.opened }
 
+// Number returns the number of the use, once the Guard has opened.
+func (g *Guard) Number() int32 {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.order.Number
+}
+
 // admittedKey leads to a connection's *bool, which is true once it has presented the ID.
 type admittedKey struct{}
 

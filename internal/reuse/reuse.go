@@ -82,10 +82,9 @@ func OrderKey(s *v1alpha1.Sandbox, seal keys.Seal) ed25519.PrivateKey {
 	return ed25519.NewKeyFromSeed(seal.Derive("use orders " + string(s.UID)))
 }
 
-// ID returns the secret of the container in a Sandbox's status; empty if there is none. It is derived and not stored,
-// because more people may read a Sandbox than may use it.
-func ID(s *v1alpha1.Sandbox, ring func() keys.Ring) string {
-	use := s.Status.Use
+// ID returns the secret of a use's container; empty for nil. It is derived and not stored, because more people
+// may read a Sandbox than may use it.
+func ID(use *v1alpha1.SandboxUse, ring func() keys.Ring) string {
 	if use == nil {
 		return ""
 	}

@@ -148,8 +148,7 @@ func TestAtClaimEnd(t *testing.T) {
 func TestID_DiffersByUseAndContainer_AndSurvivesANewKey(t *testing.T) {
 	id := func(changes ...change) string {
 		f := inUse(changes...)
-		f.Sandbox.Status.Use = new(f.NextUse())
-		return ID(f.Sandbox, func() keys.Ring { return f.Keys })
+		return ID(new(f.NextUse()), func() keys.Ring { return f.Keys })
 	}
 	assert.Len(t, sets.New(id(), id(freed), id(runs("second", request))), 3)
 	assert.Equal(t, id(), id(func(f *Facts) { f.Keys = keys.Ring{{2}, {1}} }))

@@ -32,7 +32,8 @@ func (t *trial) reuse(ctx context.Context) (Check, error) {
 		return check, err
 	}
 	const mark = "/tmp/mark"
-	if _, err := t.call(ctx, first, "write_file", fields{"path": mark, "content": ownName}); err != nil {
+	appended := fields{"path": mark, "content": ownName, "append": true}
+	if _, err := t.call(ctx, first, "write_file", appended); err != nil {
 		return Check{}, err
 	}
 	began := t.Clock.Now()
@@ -47,13 +48,15 @@ func (t *trial) reuse(ctx context.Context) (Check, error) {
 	if second == nil {
 		return check, err
 	}
-	if _, err := t.runTools(ctx, second, "--version"); err != nil {
+	if _, err := t.call(ctx, second, "write_file", appended); err != nil {
 		return Check{}, err
 	}
-	switch _, err := t.call(ctx, second, "read_file", fields{"path": mark}); {
+	switch read, err := t.call(ctx, second, "read_file", fields{"path": mark}); {
+	case err != nil:
+		return Check{}, err
 	case second.Status.PodName != first.Status.PodName:
 		return failed("the next claim did not get the pod that was cleaned", reuseRemedy), nil
-	case err == nil:
+	case read.Content != ownName:
 		return failed("a claim could read the file of an earlier one", "Remove reuse from all classes."), nil
 	}
 	return passed("a pod was clean after %s, and served another claim", took), nil

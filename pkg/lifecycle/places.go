@@ -172,7 +172,7 @@ func (p Places) Decide() Decision {
 			placement = p.wake(claim, placement.Sandbox, free, room)
 		}
 		if p.awaitsHandover(placement, soon) {
-			out.recheckAfter(time.Second) // no event reports that the pod is discarded instead
+			out.Recheck = time.Second // no event reports that the pod is discarded instead
 			continue
 		}
 		if placement.Create != nil || placement.Wake {

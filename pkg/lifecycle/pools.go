@@ -208,8 +208,10 @@ func (p Places) planPool(pool Pool, free []*v1alpha1.Sandbox, room, limit int) P
 	case *failures > 0, !p.hasWorked(pool.Wanted, time.Time{}): // so a class that cannot work costs one Sandbox at a time
 		create = max(1-len(has.starting), 0)
 	}
-	if lasting := max(missing-p.expectedBack(&plan), 0); create > lasting {
-		create, plan.pauses = lasting, true
+	if create > 0 && pool.Wanted.Class.Reuse {
+		lasting := max(missing-p.expectedBack(&plan), 0)
+		plan.pauses = create > lasting
+		create = min(create, lasting)
 	}
 	if wait := pool.refillsAfter(p.Now); create > 0 && room > 0 && wait > 0 {
 		create, plan.pauses = 0, true
@@ -311,10 +313,14 @@ func (plan *PoolPlan) retryFailed(failed []*v1alpha1.Sandbox, now time.Time) {
 	}
 }
 
-func (plan *PoolPlan) recheckAfter(left time.Duration) {
-	if left > 0 && (plan.Recheck == 0 || left < plan.Recheck) {
-		plan.Recheck = left
+func (plan *PoolPlan) recheckAfter(left time.Duration) { plan.Recheck = sooner(plan.Recheck, left) }
+
+// sooner returns the shorter of two delays, and ignores one that is not positive.
+func sooner(current, left time.Duration) time.Duration {
+	if left > 0 && (current == 0 || left < current) {
+		return left
 	}
+	return current
 }
 
 // report sets the plan's status to what stands once the plan is carried out.

@@ -1,7 +1,6 @@
 package lifecycle
 
 import (
-	"cmp"
 	"slices"
 	"sync"
 	"time"
@@ -110,8 +109,6 @@ func move(claim *v1alpha1.SandboxClaim, own *v1alpha1.Sandbox, free *stock) (_ P
 	return Placement{Claim: claim, Verdict: FollowFor(claim, s), Sandbox: s, Leaves: own}, true
 }
 
-func (d *Decision) recheckAfter(left time.Duration) { d.Recheck = min(cmp.Or(d.Recheck, left), left) }
-
 // boundReusable returns the running reusable Sandboxes that are bound and not Settled, each with its claim. That is nil
 // if it has ended.
 func (p Places) boundReusable() (out []Settled) {
@@ -154,9 +151,6 @@ func (p Places) awaitsHandover(placement Placement, soon *stock) bool {
 // expectedBack returns how many Sandboxes that a pool wants are with claims that may be short. If it replaced those,
 // each task would still cost a new pod.
 func (p Places) expectedBack(plan *PoolPlan) (count int) {
-	if plan.Wanted == nil || !plan.Wanted.Class.Reuse {
-		return 0
-	}
 	for _, one := range slices.Concat(p.boundReusable(), p.Settled) {
 		left := shortTask
 		if one.Claim != nil && one.Claim.Status.BoundAt != nil {
@@ -178,7 +172,7 @@ func (p Places) linger(unwanted []*v1alpha1.Sandbox, out *Decision) []*v1alpha1.
 		left := reuse.FreedAt(s).Add(reuse.Linger).Sub(p.Now)
 		stays := wasUsed(s) && left > 0 && usefulnessOf(s, p.Now) <= starts
 		if stays {
-			out.recheckAfter(left)
+			out.Recheck = sooner(out.Recheck, left)
 		}
 		return stays
 	})

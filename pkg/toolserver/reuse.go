@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"sync/atomic"
 	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
@@ -26,20 +25,18 @@ const (
 
 // awaitOrder returns once the server has let this container of a reusable pod serve, or ctx has ended. Nothing may read
 // a volume before that. The NetworkPolicy may not be enforced yet, so no connection outlives this function.
-func (o Options) awaitOrder(ctx context.Context) (guard *poduse.Guard, use int32, _ error) {
+func (o Options) awaitOrder(ctx context.Context) (*poduse.Guard, error) {
 	listener, err := o.listen()
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	defer func() { _ = listener.Close() }()
 	pod := cleaning.NewPod(o.ReuseVolumes, listener.Addr().(*net.TCPAddr).Port)
-	var number atomic.Int32
-	guard, err = poduse.NewGuard(o.ReuseKey, func(order poduse.Order) poduse.Report {
-		number.Store(order.Number)
+	guard, err := poduse.NewGuard(o.ReuseKey, func(order poduse.Order) poduse.Report {
 		return execute(ctx, pod, order)
 	})
 	if err != nil {
-		return nil, 0, fmt.Errorf("--reuse: %w", err)
+		return nil, fmt.Errorf("--reuse: %w", err)
 	}
 	web := &http.Server{ReadHeaderTimeout: 10 * time.Second}
 	web.Handler = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -55,8 +52,7 @@ func (o Options) awaitOrder(ctx context.Context) (guard *poduse.Guard, use int32
 		case <-waiting.Done():
 		}
 	}()
-	err = graceful.Serve(waiting, web, listener, shutdownTimeout)
-	return guard, number.Load(), err
+	return guard, graceful.Serve(waiting, web, listener, shutdownTimeout)
 }
 
 func execute(ctx context.Context, pod cleaning.Pod, order poduse.Order) poduse.Report {

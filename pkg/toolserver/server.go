@@ -136,20 +136,20 @@ type server struct {
 func (o Options) Run(ctx context.Context) error {
 	process.ReserveThreads()
 	if o.ReuseKey == "" {
-		return o.serve(ctx, nil, 0)
+		return o.serve(ctx, nil)
 	}
 	if os.Getpid() != 1 {
 		return errors.New("--reuse empties /dev/shm and the volumes: run it as the first process of a container")
 	}
-	guard, use, err := o.awaitOrder(ctx)
+	guard, err := o.awaitOrder(ctx)
 	if err != nil || ctx.Err() != nil {
 		return err
 	}
-	return o.serve(ctx, guard, use)
+	return o.serve(ctx, guard)
 }
 
 // serve takes a nil guard in a pod that is not reusable.
-func (o Options) serve(ctx context.Context, guard *poduse.Guard, use int32) error {
+func (o Options) serve(ctx context.Context, guard *poduse.Guard) error {
 	if o.TrustFolder != "" {
 		if err := PrepareTrust(o.TrustFolder); err != nil {
 			return err
@@ -187,7 +187,7 @@ func (o Options) serve(ctx context.Context, guard *poduse.Guard, use int32) erro
 		}
 	}
 	if guard != nil {
-		if err := announceUse(use); err != nil {
+		if err := announceUse(guard.Number()); err != nil {
 			return err
 		}
 	}

@@ -43,9 +43,7 @@ func (r *Reconciler) sendOrder(s *v1alpha1.Sandbox, use v1alpha1.SandboxUse, pod
 	port, _ := s.Spec.Class.ToolPort()
 	address := hostobjects.Addresses(s, podIP)[port.Name]
 	seal, _ := r.Keys().Find(use.KeyID) // without it, the pod is discarded
-	opened := s.DeepCopy()
-	opened.Status.Use = &use
-	order := poduse.Order{Number: use.Number, ID: reuse.ID(opened, r.Keys), Record: s.Status.Use == nil}
+	order := poduse.Order{Number: use.Number, ID: reuse.ID(&use, r.Keys), Record: s.Status.Use == nil}
 	if s.Unclean() {
 		order.Restore = use.Original
 	}

@@ -231,13 +231,20 @@ func (r *Reconciler) replacePod(ctx context.Context, w *work, lost *corev1.Pod) 
 		}
 	}
 	klog.FromContext(ctx).Info("Replacing a pod that was lost", "sandbox", klog.KObj(s), "pod", s.Status.PodName)
-	s.Status.PodName, s.Status.PodUID, s.Status.NodeName = hostobjects.NextPodName(s), "", ""
-	s.Status.Use = nil
+	nameNextPod(s)
 	r.report(w, lifecycle.Assess(lifecycle.Observed{}))
 	if err := r.write(ctx, w); err != nil {
 		return nil, lifecycle.Obstacle{}, err
 	}
 	return r.createPod(ctx, w)
+}
+
+// nameNextPod replaces a Sandbox's pod in its status by one that has yet to be created.
+func nameNextPod(s *v1alpha1.Sandbox) {
+	s.Status.PodName = hostobjects.NextPodName(s)
+	s.Status.PodUID = ""
+	s.Status.NodeName = ""
+	s.Status.Use = nil
 }
 
 // inBackoff says whether the Sandbox's next pod must wait, because the Sandbox has lost one pod after another.

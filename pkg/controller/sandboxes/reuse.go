@@ -180,9 +180,8 @@ func (r *Reconciler) isCordoned(ctx context.Context, name string) bool {
 	if cordoned, known := r.cordoned.Get(name); known {
 		return cordoned.(bool)
 	}
-	var nodes corev1.NodeList // the server may list nodes, but not get them
-	err := r.Host.Live.List(ctx, &nodes, client.MatchingFields{"metadata.name": name})
-	cordoned := err != nil || len(nodes.Items) == 0 || reuse.Cordoned(&nodes.Items[0])
+	node := r.ReadNode(ctx, name)
+	cordoned := node == nil || reuse.Cordoned(node)
 	r.cordoned.Set(name, cordoned, cordonTTL)
 	return cordoned
 }

@@ -147,8 +147,7 @@ func (r *Reconciler) suspend(ctx context.Context, w *work) error {
 	}
 	gone := !slices.ContainsFunc(pods.Items, func(pod corev1.Pod) bool { return r.awaitsEnd(w, &pod) })
 	if gone && s.Status.Phase != v1alpha1.SandboxSuspended {
-		s.Status.PodName, s.Status.PodUID, s.Status.NodeName = hostobjects.NextPodName(s), "", ""
-		s.Status.Use = nil
+		nameNextPod(s)
 		s.Status.EgressAddress = "" // its proxy may go meanwhile, and need not come back at this address
 		if !s.RunsOnce() {
 			if err := r.noteSuspension(ctx, w); err != nil {

@@ -203,3 +203,12 @@ func (c Clusters) Projects(ctx context.Context, namespace string) (lifecycle.Pro
 	}
 	return projects.Items, nil
 }
+
+// ReadNode reads a node live. It returns nil if that fails, or there is none.
+func (c Clusters) ReadNode(ctx context.Context, name string) *corev1.Node {
+	var nodes corev1.NodeList // the server may list nodes, but not get them
+	if c.Host.Live.List(ctx, &nodes, client.MatchingFields{"metadata.name": name}) != nil || len(nodes.Items) == 0 {
+		return nil
+	}
+	return &nodes.Items[0]
+}

@@ -66,6 +66,6 @@ func ArchiveOf(snapshot client.Object) snapshotapi.Key {
 // ToolServerOf is hostobjects.SnapshotTarget with the ID that a reusable pod demands.
 func (c Clusters) ToolServerOf(s *v1alpha1.Sandbox, pod *corev1.Pod) (snapshotapi.Pod, lifecycle.ContainerImage, bool) {
 	target, image, runs := hostobjects.SnapshotTarget(s, pod)
-	target.UseID = reuse.ID(s, c.Keys)
+	target.UseID = reuse.ID(s.Status.Use, c.Keys)
 	return target, image, runs
 }

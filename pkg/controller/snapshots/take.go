@@ -146,11 +146,10 @@ func (r *Reconciler) preferOwnDigest(ctx context.Context, node, image, id string
 	if imageid.IsOwn(image, id) {
 		return id
 	}
-	var nodes corev1.NodeList // the server may list nodes, but not get them
-	if r.Host.Live.List(ctx, &nodes, client.MatchingFields{"metadata.name": node}) != nil || len(nodes.Items) == 0 {
-		return id
+	if found := r.ReadNode(ctx, node); found != nil {
+		return imageid.PreferOwn(image, id, found.Status.Images)
 	}
-	return imageid.PreferOwn(image, id, nodes.Items[0].Status.Images)
+	return id
 }
 
 // explain turns an error into the failure of the snapshot, unless the order may be given again.

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/xattr"
 )
 
 const capabilityAttribute = "security.capability"
@@ -40,37 +42,21 @@ func (h handle) readMetadata(s *status) (*metadata, error) {
 func (h handle) readAttributes() (map[string]string, error) { return readAttributesAt(h.procPath()) }
 
 func readAttributesAt(path string) (map[string]string, error) {
-	list, err := readSized(func(into []byte) (int, error) { return unix.Llistxattr(path, into) })
-	if errors.Is(err, errors.ErrUnsupported) {
-		return nil, nil
-	}
+	names, err := xattr.Names(unix.Llistxattr, path)
 	if err != nil {
 		return nil, fmt.Errorf("listing its extended attributes: %w", err)
 	}
 	attributes := map[string]string{}
-	for name := range strings.SplitSeq(list, "\x00") {
+	for _, name := range names {
 		if !isKept(name) {
 			continue
 		}
-		attributes[name], err = readSized(func(into []byte) (int, error) { return unix.Lgetxattr(path, name, into) })
+		attributes[name], err = xattr.Value(unix.Lgetxattr, path, name)
 		if err != nil {
 			return nil, fmt.Errorf("reading its attribute %+.40q: %w", name, err)
 		}
 	}
 	return attributes, nil
-}
-
-// readSized makes a system call that returns the size of its result when it gets no buffer.
-func readSized(call func(into []byte) (int, error)) (string, error) {
-	size, err := call(nil)
-	if err != nil || size == 0 {
-		return "", err
-	}
-	result := make([]byte, size)
-	if size, err = call(result); err != nil {
-		return "", err
-	}
-	return string(result[:size]), nil
 }
 
 // setMetadata changes only what differs. Without capabilities it cannot give a file away, or change the mode and time

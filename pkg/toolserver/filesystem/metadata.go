@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/xattr"
 )
 
 const (
@@ -37,25 +39,10 @@ func (m Metadata) check() error {
 	return nil
 }
 
-// readSized calls a function that returns the size that it needs when it gets no buffer.
-func readSized(read func([]byte) (int, error)) (string, error) {
-	for {
-		size, err := read(nil)
-		if err != nil || size == 0 {
-			return "", err
-		}
-		buffer := make([]byte, size)
-		size, err = read(buffer)
-		if !errors.Is(err, unix.ERANGE) { // or it has grown
-			return string(buffer[:max(size, 0)]), err
-		}
-	}
-}
-
 // attributeNames returns the names of a file's extended attributes; none if its file system has no such thing.
 func attributeNames(path string) []string {
-	names, _ := readSized(func(buffer []byte) (int, error) { return unix.Listxattr(path, buffer) })
-	return strings.FieldsFunc(names, func(r rune) bool { return r == 0 })
+	names, _ := xattr.Names(unix.Listxattr, path)
+	return names
 }
 
 // readMetadata follows links, and leaves out what it may not read.
@@ -66,7 +53,7 @@ func readMetadata(path string) Metadata {
 		if !isMetadata {
 			continue
 		}
-		value, err := readSized(func(buffer []byte) (int, error) { return unix.Getxattr(path, name, buffer) })
+		value, err := xattr.Value(unix.Getxattr, path, name)
 		if err == nil {
 			metadata[key] = value
 		}

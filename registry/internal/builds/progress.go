@@ -92,7 +92,7 @@ func (r *ProgressREST) logOf(ctx context.Context, build *v1alpha1.SandboxBuild, 
 		return build.Status.Log
 	}
 	port, _ := s.Spec.Class.ToolPort() // snapshots need a tool server
-	pod := snapshotapi.Pod{Address: addresses[port.Name], Sandbox: string(s.UID), UseID: reuse.ID(s, r.keys)}
+	pod := snapshotapi.Pod{Address: addresses[port.Name], Sandbox: string(s.UID), UseID: reuse.ID(s.Status.Use, r.keys)}
 	log, err := portproxy.ReadBuildLog(ctx, pod, offset)
 	if err != nil || offset < min(log.Offset, build.Status.Log.End()) { // the lines are those of an earlier stage
 		return build.Status.Log

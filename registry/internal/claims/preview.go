@@ -61,7 +61,7 @@ func (r *PreviewREST) Create(ctx context.Context, uid string, _ runtime.Object, 
 	return &sandbox.SandboxPreview{Status: sandbox.SandboxPreviewStatus{
 		Namespace:      claim.Namespace,
 		Address:        addresses[port.Name],
-		UseID:          reuse.ID(s, r.touch.keys),
+		UseID:          reuse.ID(s.Status.Use, r.touch.keys),
 		PreviewAddress: sandbox.PreviewAddress(s.Spec.Class.ToolServer.PreviewAddress),
 	}}, nil
 }

@@ -202,7 +202,7 @@ func (r *ProxyREST) forward(w http.ResponseWriter, request *http.Request, claim 
 	if s.Spec.Enrolment != nil {
 		err = portproxy.ForwardToView(w, request, addresses[port], path, keys.OnlyItself(r.keys().Oldest().ViewCertificate(string(s.UID))))
 	} else {
-		request = request.WithContext(poduse.WithID(request.Context(), reuse.ID(s, r.keys)))
+		request = request.WithContext(poduse.WithID(request.Context(), reuse.ID(s.Status.Use, r.keys)))
 		err = portproxy.Forward(w, request, addresses[port], path)
 	}
 	if errors.Is(err, poduse.ErrRefused) {

@@ -128,7 +128,7 @@ func (r *TouchREST) addAccess(ctx context.Context, claim *sandbox.SandboxClaim, 
 			return err
 		}
 		body.Status.PodAddresses = addresses
-		body.Status.UseID = reuse.ID(s, r.keys)
+		body.Status.UseID = reuse.ID(s.Status.Use, r.keys)
 	}
 	if body.Spec.Link != nil {
 		if err := r.claims.Callers.CheckSubject(ctx, claim); err != nil {

@@ -76,5 +76,5 @@ func (v *Variables) sendToPod(ctx context.Context, claim *sandbox.SandboxClaim) 
 	if !found {
 		return fmt.Errorf("class %s has no toolServer", claim.Spec.ClassRef.Name)
 	}
-	return v.send(poduse.WithID(ctx, reuse.ID(s, v.keys)), addresses[port.Name], values)
+	return v.send(poduse.WithID(ctx, reuse.ID(s.Status.Use, v.keys)), addresses[port.Name], values)
 }

@@ -9,21 +9,16 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
-	"slices"
-	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/xattr"
 )
 
-const (
-	// maxAttributes is Linux's limit on the names of a file's extended attributes, and on each value.
-	maxAttributes = 64 << 10
-	// maxDepth bounds the open folders of a removal, each of which has a buffer.
-	maxDepth = 1024
-)
+// maxDepth bounds the open folders of a removal, each of which has a buffer.
+const maxDepth = 1024
 
 // entry is a file or a folder.
 type entry struct {
@@ -54,28 +49,19 @@ func describe(path string) (entry, error) {
 }
 
 func attributesOf(path string) (map[string][]byte, error) {
-	names, err := attributeNames(path)
+	names, err := xattr.Names(unix.Llistxattr, path)
 	if len(names) == 0 {
 		return nil, err
 	}
-	attributes, buffer := map[string][]byte{}, make([]byte, maxAttributes)
+	attributes := map[string][]byte{}
 	for _, name := range names {
-		size, err := unix.Lgetxattr(path, name, buffer)
+		value, err := xattr.Value(unix.Lgetxattr, path, name)
 		if err != nil {
 			return nil, err
 		}
-		attributes[name] = slices.Clone(buffer[:size])
+		attributes[name] = []byte(value)
 	}
 	return attributes, nil
-}
-
-func attributeNames(path string) ([]string, error) {
-	buffer := make([]byte, maxAttributes)
-	size, err := unix.Llistxattr(path, buffer)
-	if errors.Is(err, unix.ENOTSUP) {
-		return nil, nil
-	}
-	return strings.FieldsFunc(string(buffer[:max(size, 0)]), func(r rune) bool { return r == 0 }), err
 }
 
 // restore makes the file or folder at a path equal to e. A folder keeps only the children that are original.
@@ -88,7 +74,7 @@ func (e entry) restore(ctx context.Context, path string, isOriginal func(path st
 	}
 	_ = os.Lchown(path, int(e.UID), int(e.GID))
 	_ = os.Chmod(path, e.Mode)
-	names, _ := attributeNames(path)
+	names, _ := xattr.Names(unix.Llistxattr, path)
 	for _, name := range names {
 		if _, keep := e.Attributes[name]; !keep {
 			_ = unix.Lremovexattr(path, name)

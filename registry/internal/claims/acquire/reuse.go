@@ -46,7 +46,7 @@ func (a *acquisition) addPod(ctx context.Context, claim *sandbox.SandboxClaim, a
 		return
 	}
 	answer.PodAddresses = addresses
-	answer.UseID = reuse.ID(s, a.keys)
+	answer.UseID = reuse.ID(s.Status.Use, a.keys)
 	if port, found := s.Spec.Class.ToolPort(); found {
 		answer.ToolPort = port.Name
 	}
