@@ -78,8 +78,10 @@ type SandboxUse struct {
 	Number        int32
 	PodUID        types.UID
 	ContainerID   string
+	Image         string
 	ImageID       string
 	MemoryRequest int64
+	CPURequest    int64
 	KeyID         string
 	Original      string
 }

@@ -2901,7 +2901,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 					},
 					"reuse": {
 						SchemaProps: spec.SchemaProps{
-							Description: "reuse keeps a pod when its claim ends, and gives it to a later claim of the same AgentRuntime with a new container and empty volumes. It requires gatewayOnly and toolServer, and rules out filesystem.workspace, readiness and further ports. A sandbox with a browser session is never reused.",
+							Description: "reuse keeps a pod when its claim ends, and gives it to a later claim of the same AgentRuntime with a new container and empty volumes. It requires gatewayOnly and toolServer, and rules out filesystem.workspace, readiness and further ports. A sandbox with a browser session is never reused. With root, a free pod can also take another image.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -5598,7 +5598,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Sandbox(ref common.ReferenceCa
 					},
 					"spec": {
 						SchemaProps: spec.SchemaProps{
-							Description: "spec defines the pod, and whom it is for. It is immutable, except for claimRef, reuses, and the fields that control when the pod stops.",
+							Description: "spec defines the pod, and whom it is for. It is immutable, except for claimRef, reuses, the image of a reusable pod, and the fields that control when the pod stops.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxSpec{}.OpenAPIModelName()),
 						},
@@ -7147,7 +7147,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 					},
 					"reuse": {
 						SchemaProps: spec.SchemaProps{
-							Description: "reuse keeps a pod when its claim ends, and gives it to a later claim of the same AgentRuntime with a new container and empty volumes. It requires gatewayOnly and toolServer, and rules out filesystem.workspace, readiness and further ports. A sandbox with a browser session is never reused.",
+							Description: "reuse keeps a pod when its claim ends, and gives it to a later claim of the same AgentRuntime with a new container and empty volumes. It requires gatewayOnly and toolServer, and rules out filesystem.workspace, readiness and further ports. A sandbox with a browser session is never reused. With root, a free pod can also take another image.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -9740,7 +9740,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 					},
 					"freedAt": {
 						SchemaProps: spec.SchemaProps{
-							Description: "freedAt is when its previous claim ended; unset unless it has been reused.",
+							Description: "freedAt is when its previous claim ended, or its image was last changed; unset if neither has happened.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
@@ -10368,9 +10368,16 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxUse(ref common.Referenc
 							Format:      "",
 						},
 					},
+					"image": {
+						SchemaProps: spec.SchemaProps{
+							Description: "image is the Sandbox's spec.class.image at the time. It is empty if the pod cannot take another image.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
 					"imageID": {
 						SchemaProps: spec.SchemaProps{
-							Description: "imageID is the ID of the image with which the pod started.",
+							Description: "imageID is the ID of that image, or else of the one with which the pod started.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",
@@ -10380,6 +10387,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxUse(ref common.Referenc
 						SchemaProps: spec.SchemaProps{
 							Description: "memoryRequest is its memory request in bytes. The server lowers that by one to have the container replaced.",
 							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"cpuRequest": {
+						SchemaProps: spec.SchemaProps{
+							Description: "cpuRequest is its CPU request in millicores. The server lowers that by one with each change of the image.",
 							Type:        []string{"integer"},
 							Format:      "int64",
 						},

@@ -28,6 +28,8 @@ type Order struct {
 	Record bool `json:"record,omitempty"`
 	// Restore is the Original of that report, if the container must clean up after an earlier claim.
 	Restore string `json:"restore,omitempty"`
+	// OtherImage means that the previous container had another image.
+	OtherImage bool `json:"otherImage,omitempty"`
 	// Proxies are the replicas of the pod's egress proxy, which must confirm that the earlier claim has ended.
 	Proxies []string `json:"proxies,omitempty"`
 }

@@ -5,6 +5,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -25,6 +26,9 @@ const (
 // Enable makes a pod with the tool server reusable. The pod must have all its volumes.
 func Enable(pod *corev1.Pod, s *v1alpha1.Sandbox, seal keys.Seal) {
 	pod.Annotations[AnnotationKey] = seal.ID()
+	if AllowsOtherImages(s) && pod.Annotations[AnnotationPinned] == "" {
+		pod.Annotations[AnnotationImage] = s.Spec.Class.Image
+	}
 	main := &pod.Spec.Containers[0]
 	main.Command = append(main.Command, fmt.Sprintf("--reuse=%x", OrderKey(s, seal).Public()))
 	main.Command = append(main.Command, volumeFlags(main)...)
@@ -35,7 +39,7 @@ func Enable(pod *corev1.Pod, s *v1alpha1.Sandbox, seal keys.Seal) {
 	// A resize cannot change the QoS class, so the request must be below the limit from the start.
 	limit := main.Resources.Limits.Memory()
 	if request := main.Resources.Requests.Memory(); request.IsZero() || request.Equal(*limit) {
-		SetMemoryRequest(pod, limit.Value()-1)
+		setMemoryRequest(pod, limit.Value()-1)
 	}
 }
 
@@ -49,8 +53,19 @@ func volumeFlags(c *corev1.Container) (flags []string) {
 	return flags
 }
 
-// SetMemoryRequest changes the request of a pod's first container.
-func SetMemoryRequest(pod *corev1.Pod, bytes int64) {
+// LowerRequest lowers the CPU request after SetImage, and otherwise the memory request. The kubelet keys its back-off
+// by the resources, so no request may repeat, and a full node would defer a larger one.
+func LowerRequest(pod *corev1.Pod, s *v1alpha1.Sandbox) {
+	if s.ChangingImage() {
+		lower := resource.NewMilliQuantity(s.Status.Use.CPURequest-1, resource.DecimalSI)
+		pod.Spec.Containers[0].Resources.Requests[corev1.ResourceCPU] = *lower
+		return
+	}
+	setMemoryRequest(pod, s.Status.Use.MemoryRequest-1)
+}
+
+// setMemoryRequest changes the request of a pod's first container.
+func setMemoryRequest(pod *corev1.Pod, bytes int64) {
 	resources := &pod.Spec.Containers[0].Resources
 	if resources.Requests == nil {
 		resources.Requests = corev1.ResourceList{}
@@ -62,25 +77,37 @@ func SetMemoryRequest(pod *corev1.Pod, bytes int64) {
 type Container struct {
 	ID, ImageID string
 	Running     bool
-	// Crashed is true if the kubelet has failed to start it, or is backing off.
-	Crashed bool
+	StartedAt   time.Time
+	// Failure is the kubelet's reason if it has failed to start it, or is backing off.
+	Failure string
+	// Image is the value of AnnotationImage.
+	Image string
 	// Requested is the memory request in the pod's spec, and Granted the one in its status.
 	Requested, Granted int64
+	// RequestedCPU and GrantedCPU are the same for CPU, in millicores.
+	RequestedCPU, GrantedCPU int64
 	// Resizing is true while the kubelet works on a resize. Deferred is why it does not.
 	Resizing bool
 	Deferred string
 }
 
-var crashReasons = []string{"CrashLoopBackOff", "RunContainerError", "CreateContainerError"}
+// replaces reports whether the kubelet confirms that this container follows that of a use, with the requested memory.
+func (c Container) replaces(use *v1alpha1.SandboxUse) bool {
+	return c.Running && c.ID != use.ContainerID && c.Granted == c.Requested && !c.Resizing
+}
+
+var startingReasons = []string{"ContainerCreating", "PodInitializing"}
 
 // ContainerOf returns the zero value for a pod that is not reusable.
 func ContainerOf(pod *corev1.Pod) (c Container) {
 	if pod.Annotations[AnnotationKey] == "" {
 		return c
 	}
+	c.Image = pod.Annotations[AnnotationImage]
 	for i := range pod.Spec.Containers {
 		if spec := &pod.Spec.Containers[i]; spec.Name == v1alpha1.SandboxContainer {
 			c.Requested = spec.Resources.Requests.Memory().Value()
+			c.RequestedCPU = spec.Resources.Requests.Cpu().MilliValue()
 		}
 	}
 	for _, status := range pod.Status.ContainerStatuses {
@@ -90,9 +117,15 @@ func ContainerOf(pod *corev1.Pod) (c Container) {
 		c.ID = status.ContainerID
 		c.ImageID = status.ImageID
 		c.Running = status.State.Running != nil && c.ID != "" && len(pod.Status.PodIPs) > 0
-		c.Crashed = status.State.Waiting != nil && slices.Contains(crashReasons, status.State.Waiting.Reason)
+		if c.Running {
+			c.StartedAt = status.State.Running.StartedAt.Time
+		}
+		if waiting := status.State.Waiting; waiting != nil && !slices.Contains(startingReasons, waiting.Reason) {
+			c.Failure = waiting.Reason
+		}
 		if status.Resources != nil {
 			c.Granted = status.Resources.Requests.Memory().Value()
+			c.GrantedCPU = status.Resources.Requests.Cpu().MilliValue()
 		}
 	}
 	for _, condition := range pod.Status.Conditions {

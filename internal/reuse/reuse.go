@@ -1,7 +1,8 @@
 // Package reuse decides when a pod may serve another claim. It is pure.
 //
 //	the claim ends     one write clears claimRef, raises spec.reuses and makes the Sandbox Pending
-//	Restart            the server lowers the memory request by a byte, and the kubelet replaces the container
+//	ChangeImage        if the next claim has arrived and needs another image, the server sets it
+//	Resize             otherwise it lowers the memory request by a byte, and the kubelet replaces the container
 //	Open               the new tool server cleans the pod on the server's order, and gets a new secret ID
 //	Serve              status.use names that container, and the Sandbox is Ready
 //
@@ -13,6 +14,9 @@ import (
 	"encoding/hex"
 	"fmt"
 	"time"
+
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
@@ -36,22 +40,23 @@ type Reason string
 
 // The manual explains these.
 const (
-	LimitReached   Reason = "LimitReached"
-	NodeCordoned   Reason = "NodeCordoned"
-	NotReady       Reason = "NotReady"
-	Outdated       Reason = "Outdated"
-	PodChanged     Reason = "PodChanged"
-	NotRestarted   Reason = "NotRestarted"
-	CleaningFailed Reason = "CleaningFailed"
-	Unavailable    Reason = "Unavailable"
-	Requested      Reason = "Requested"
-	Unused         Reason = "Unused"
+	LimitReached    Reason = "LimitReached"
+	NodeCordoned    Reason = "NodeCordoned"
+	NotReady        Reason = "NotReady"
+	Outdated        Reason = "Outdated"
+	PodChanged      Reason = "PodChanged"
+	NotRestarted    Reason = "NotRestarted"
+	ImageNotChanged Reason = "ImageNotChanged"
+	CleaningFailed  Reason = "CleaningFailed"
+	Unavailable     Reason = "Unavailable"
+	Requested       Reason = "Requested"
+	Unused          Reason = "Unused"
 )
 
 // Reasons has all of them.
 var Reasons = []Reason{
-	LimitReached, NodeCordoned, NotReady, Outdated, PodChanged, NotRestarted, CleaningFailed, Unavailable,
-	Requested, Unused,
+	LimitReached, NodeCordoned, NotReady, Outdated, PodChanged, NotRestarted, ImageNotChanged, CleaningFailed,
+	Unavailable, Requested, Unused,
 }
 
 // Discard is the decision to delete a pod.
@@ -69,7 +74,12 @@ func Idle(s *v1alpha1.Sandbox) bool {
 	return s.Reusable() && (s.Spec.ClaimRef == nil || s.Status.Use == nil || s.Unclean())
 }
 
-// FreedAt returns when a Sandbox's previous claim ended, or else when it was created.
+// Unavailability returns a Sandbox's condition ReuseUnavailable, or nil.
+func Unavailability(s *v1alpha1.Sandbox) *metav1.Condition {
+	return apimeta.FindStatusCondition(s.Status.Conditions, v1alpha1.ConditionReuseUnavailable)
+}
+
+// FreedAt returns when the cleaning of a Sandbox last began, or else when it was created.
 func FreedAt(s *v1alpha1.Sandbox) time.Time {
 	if s.Status.FreedAt != nil {
 		return s.Status.FreedAt.Time

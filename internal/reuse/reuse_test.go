@@ -62,7 +62,7 @@ func freed(f *Facts) {
 	f.Sandbox.Status.FreedAt = &metav1.MicroTime{Time: f.Now}
 }
 
-func resized(f *Facts)  { SetMemoryRequest(f.Pod, request-1) }
+func resized(f *Facts)  { setMemoryRequest(f.Pod, request-1) }
 func otherKey(f *Facts) { f.Keys = keys.Ring{{2}} }
 func cordoned(f *Facts) { f.Cordoned = true }
 func unopened(f *Facts) { f.Sandbox.Status.Use = nil }
@@ -84,15 +84,12 @@ func has(condition corev1.PodConditionType) change {
 
 func TestNext(t *testing.T) {
 	replaced := runs("second", request-1)
-	for name, tt := range map[string]struct {
-		facts Facts
-		want  any
-	}{
+	assertNext(t, map[string]nextCase{
 		"a new pod":                      {inUse(unopened), Open},
 		"in use, old and cordoned":       {inUse(after(MaxAge), cordoned), Serve},
 		"a crash":                        {inUse(backsOff), Wait},
 		"an unplanned restart":           {inUse(runs("second", request)), Open},
-		"the claim has ended":            {inUse(freed), Restart},
+		"the claim has ended":            {inUse(freed), Resize},
 		"the old container runs":         {inUse(freed, resized), Wait},
 		"kill 1 before the resize":       {inUse(freed, resized, runs("second", request)), Wait},
 		"resized without a restart":      {inUse(freed, resized, runs("first", request-1)), Wait},
@@ -108,7 +105,16 @@ func TestNext(t *testing.T) {
 		"the store may have lost all":    {inUse(unopened, restored), PodChanged},
 		"the key was removed":            {inUse(otherKey, after(keyDelay)), Outdated},
 		"the key may be new":             {inUse(otherKey), Wait},
-	} {
+	})
+}
+
+type nextCase struct {
+	facts Facts
+	want  any // a Step or a Reason
+}
+
+func assertNext(t *testing.T, cases map[string]nextCase) {
+	for name, tt := range cases {
 		if step, why := tt.facts.Next(); why != nil {
 			assert.Equal(t, tt.want, why.Reason, name)
 		} else {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -36,12 +35,15 @@ func (f Facts) AtClaimEnd() *Discard {
 	if s.Status.Phase != v1alpha1.SandboxReady || s.Suspends() || f.Pod.DeletionTimestamp != nil || !Serves(s, f.Pod) {
 		return discard(NotReady, "it was not ready when its claim ended")
 	}
-	unavailable := apimeta.FindStatusCondition(s.Status.Conditions, v1alpha1.ConditionReuseUnavailable)
+	unavailable := Unavailability(s)
+	_, lowestCPU := cpuRange(&s.Spec.Class)
 	switch part := survivor(f.Pod); {
 	case unavailable != nil:
 		return discard(Unavailable, "%s", unavailable.Message)
 	case s.Spec.Reuses+1 >= MaxUses:
 		return discard(LimitReached, "it has served %d claims", MaxUses)
+	case s.Status.Use.Image != "" && s.Status.Use.CPURequest <= lowestCPU:
+		return discard(LimitReached, "changes of its image have lowered its CPU request to %dm", lowestCPU)
 	case part != "":
 		return discard(PodChanged, "it has %s", part)
 	case f.Pod.Annotations[AnnotationPinned] != "":
@@ -68,15 +70,12 @@ func (f Facts) expired() *Discard {
 type Step int
 
 const (
-	Wait    Step = iota // for the kubelet
-	Restart             // lower the memory request to NextRequest
-	Open                // send the container its order
-	Serve               // nothing
+	Wait        Step = iota // for the kubelet
+	ChangeImage             // SetImage, CheckImageChange and LowerRequest
+	Resize                  // LowerRequest
+	Open                    // send the container its order
+	Serve                   // nothing
 )
-
-// NextRequest returns the memory request of the container that follows a Sandbox's last use. The kubelet keys its
-// back-off by the resources, so no value may repeat, and a full node would defer a larger one.
-func NextRequest(s *v1alpha1.Sandbox) int64 { return s.Status.Use.MemoryRequest - 1 }
 
 // Next returns the pod's next step, unless it must be discarded.
 func (f Facts) Next() (Step, *Discard) {
@@ -91,40 +90,42 @@ func (f Facts) Next() (Step, *Discard) {
 		return Wait, discard(Outdated, "the server no longer has the key that it trusts")
 	case use == nil && f.Pod.CreationTimestamp.Time.Before(f.StoreSince), use != nil && use.PodUID != f.Pod.UID:
 		return Wait, discard(PodChanged, "it may have served a claim that the store does not record")
+	case s.Unclean() && c.Deferred != "":
+		return Wait, discard(NotRestarted, "the kubelet did not resize it: %s", c.Deferred)
+	case s.ChangingImage():
+		return f.nextWhileChangingImage(c)
 	case s.Unclean():
 		return f.nextWhileUnclean(c)
 	case Serves(s, f.Pod):
 		return Serve, nil
 	case use != nil && c.Requested != use.MemoryRequest:
-		return Wait, unexpectedRequest
+		return Wait, unexpectedSpec
 	case c.Running:
 		return Open, nil
 	}
 	return Wait, nil
 }
 
-var unexpectedRequest = discard(PodChanged, "its memory request is not the one that the server has set")
+var unexpectedSpec = discard(PodChanged, "its memory request or image is not the one that the server has set")
 
 // nextWhileUnclean trusts only the kubelet. The earlier container can answer at the pod's port, and can cause a restart
 // that the resize has yet to follow.
 func (f Facts) nextWhileUnclean(c Container) (Step, *Discard) {
 	s, use := f.Sandbox, f.Sandbox.Status.Use
-	asked := c.Requested == NextRequest(s)
-	replaced := asked && c.Running && c.ID != use.ContainerID && c.Granted == c.Requested && !c.Resizing
+	asked := c.Requested == use.MemoryRequest-1
+	replaced := asked && c.replaces(use)
 	overdue := f.Now.Sub(FreedAt(s)) >= Timeout
 	switch {
-	case c.Deferred != "":
-		return Wait, discard(NotRestarted, "the kubelet did not resize it: %s", c.Deferred)
 	case overdue && asked && !replaced:
 		return Wait, discard(NotRestarted, "the kubelet did not replace its container within %s", Timeout)
 	case overdue, use.Original == "":
 		return Wait, discard(CleaningFailed, "it was not cleaned within %s", Timeout)
 	case c.Requested == use.MemoryRequest:
-		return Restart, nil
-	case !asked:
-		return Wait, unexpectedRequest
-	case c.Crashed:
-		return Wait, discard(NotRestarted, "its new container failed to start, or the kubelet is backing off")
+		return Resize, nil
+	case !asked, use.Image != "" && c.Image != use.Image:
+		return Wait, unexpectedSpec
+	case c.Failure != "":
+		return Wait, discard(NotRestarted, "its new container did not start: %s", c.Failure)
 	case !replaced:
 		return Wait, nil
 	case !s.Spec.Class.RunsAsRoot() && !imageid.Same(c.ImageID, use.ImageID): // its /etc/passwd is the old image's
@@ -141,6 +142,12 @@ func (f Facts) NextUse() v1alpha1.SandboxUse {
 	use.Number = f.Sandbox.Spec.Reuses
 	use.ContainerID = c.ID
 	use.MemoryRequest = c.Requested
+	firstCPU, _ := cpuRange(&f.Sandbox.Spec.Class)
+	if c.Image != "" && (use.Image != "" || c.RequestedCPU == firstCPU) { // a webhook may have overridden the request
+		use.Image = c.Image
+		use.ImageID = c.ImageID
+		use.CPURequest = c.RequestedCPU
+	}
 	return use
 }
 

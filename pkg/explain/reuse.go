@@ -3,10 +3,8 @@ package explain
 import (
 	"fmt"
 
-	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/util/duration"
 
-	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
@@ -20,7 +18,7 @@ func (f Facts) reuseDetails() []Detail {
 	text := fmt.Sprintf("use %d of at most %d", s.Spec.Reuses+1, reuse.MaxUses)
 	if !s.Reusable() {
 		text = "none, because the sandbox has a browser session"
-	} else if found := apimeta.FindStatusCondition(s.Status.Conditions, v1alpha1.ConditionReuseUnavailable); found != nil {
+	} else if found := reuse.Unavailability(s); found != nil {
 		text = "unavailable: " + found.Message
 	}
 	details := []Detail{{"Reuse", text}}

@@ -63,6 +63,9 @@ func Pod(s *v1alpha1.Sandbox, name string) *corev1.Pod {
 	if s.Spec.Class.ToolServer != nil {
 		runToolServer(&pod.Spec, &s.Spec)
 	}
+	if reuse.AllowsOtherImages(s) { // a later image must not get to clean the pod with a program of its own
+		runFromPrivatePath(pod, s)
+	}
 	if s.Spec.Class.GatewayOnly && !s.RunsOnce() && ProbesToolServer(&s.Spec.Class) {
 		probeOnlyAtStart(&pod.Spec.Containers[0])
 	}

@@ -46,6 +46,8 @@ type Places struct {
 	Projects Projects
 	// OfNamespace are the claims of all runtimes in the namespace. They matter only if an Unbound claim MayBeNested.
 	OfNamespace []v1alpha1.SandboxClaim
+	// NodeImages has those of NodesToCompare.
+	NodeImages NodeImages
 }
 
 // Classes are classes by reference. A class that does not exist is nil.
@@ -122,6 +124,7 @@ type Placement struct {
 	Create  *v1alpha1.SandboxSpec // the claim gets a new Sandbox with this spec; nil if it gets none
 	Wake    bool                  // Sandbox is set to run, after the claim was written
 	Leaves  *v1alpha1.Sandbox     // the claim gives this one up for Sandbox, and loses nothing by that
+	Image   string                // Sandbox gets this image when it is bound; empty if it keeps its own
 
 	reserves bool // the claim gets a Sandbox once that is clean
 }
@@ -143,6 +146,7 @@ func (p Places) Decide() Decision {
 	}
 	bound, extra := p.bound()
 	free := newStock(p.Sandboxes, p.Now)
+	free.images = p.NodeImages
 	maybeUsed := free.remove(p.maybeUsed)
 	out := Decision{Delete: append(extra, maybeUsed...)}
 	session := newSessions(p.Runtime.MaxPerSession(), len(p.Claims))
@@ -161,8 +165,11 @@ func (p Places) Decide() Decision {
 	p.countSettled(session, waiting)
 	slices.SortFunc(waiting, comesBefore)
 	out.Placements = make([]Placement, 0, len(waiting))
-	p.unblock(bound, free, &out)
 	ending, soon := p.ending(), p.aboutToBeFree()
+	for range min(-room-ending-len(out.Delete), len(free.free)) { // or a lowered limit would never take effect
+		out.Delete = append(out.Delete, free.dropUsed()...)
+	}
+	p.unblock(bound, free, &out)
 	lacking := 0 // places, for claims
 	for _, claim := range waiting {
 		placement := Placement{Claim: claim, Sandbox: bound[claim.UID], Verdict: creating()}
@@ -254,7 +261,7 @@ func (p Places) decide(claim *v1alpha1.SandboxClaim, session *sessions, free *st
 		session.add(claim)
 	}
 	if existing := free.take(want); existing != nil {
-		return Placement{Claim: claim, Verdict: FollowFor(claim, existing), Sandbox: existing}
+		return assign(claim, existing, want)
 	}
 	if room <= 0 {
 		return Placement{Claim: claim, Verdict: waitsFor(LimitConcurrent, claim, p.Runtime)}

@@ -209,7 +209,7 @@ func (p Places) planPool(pool Pool, free []*v1alpha1.Sandbox, room, limit int) P
 		create = max(1-len(has.starting), 0)
 	}
 	if create > 0 && pool.Wanted.Class.Reuse {
-		lasting := max(missing-p.expectedBack(&plan), 0)
+		lasting := max(missing-p.expectedBack(&plan, usable), 0)
 		plan.pauses = create > lasting
 		create = min(create, lasting)
 	}

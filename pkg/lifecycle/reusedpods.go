@@ -25,7 +25,12 @@ const (
 )
 
 // Cleaning means that a Sandbox's pod is being prepared for its next claim.
-func Cleaning() Obstacle { return Obstacle{v1alpha1.ReasonCleaning, cleaningMessage} }
+func Cleaning(s *v1alpha1.Sandbox) Obstacle {
+	if s.ChangingImage() {
+		return Obstacle{v1alpha1.ReasonCleaning, changingMessage(s.Spec.Class.Image)}
+	}
+	return Obstacle{v1alpha1.ReasonCleaning, cleaningMessage}
+}
 
 // BeginCleaning removes all that concerns its previous claim from a Sandbox that is to be reused.
 func BeginCleaning(s *v1alpha1.Sandbox, now time.Time) {
@@ -38,7 +43,7 @@ func BeginCleaning(s *v1alpha1.Sandbox, now time.Time) {
 	for i := range s.Status.Conditions {
 		s.Status.Conditions[i].ObservedGeneration = s.Generation
 	}
-	SetAssessment(s, Assess(Observed{Obstacle: Cleaning()}), now)
+	SetAssessment(s, Assess(Observed{Obstacle: Cleaning(s)}), now)
 }
 
 // EventsOfUse returns those Events of a Sandbox's pod that are not about an earlier claim. It changes the slice.
@@ -50,12 +55,15 @@ func EventsOfUse(s *v1alpha1.Sandbox, events []corev1.Event) []corev1.Event {
 
 // LacksCapacity reports whether a Sandbox's pod waits for a node or a quota, which a reused pod may be holding.
 func LacksCapacity(s *v1alpha1.Sandbox) bool {
-	ready := v1alpha1.ReadyCondition(s.Status.Conditions)
-	waits := ready.Reason == v1alpha1.ReasonUnschedulable || ready.Reason == v1alpha1.ReasonPodRefused
 	neverRan := s.Status.Use == nil && s.Status.Restarts == nil // a running pod's NetworkPolicy can be refused too
+	return neverRan && s.DeletionTimestamp == nil && reportsNoCapacity(s.Status.Conditions)
+}
+
+func reportsNoCapacity(conditions []metav1.Condition) bool {
+	ready := v1alpha1.ReadyCondition(conditions)
+	waits := ready.Reason == v1alpha1.ReasonUnschedulable || ready.Reason == v1alpha1.ReasonPodRefused
 	// Only the words of the scheduler and the quota set these causes apart.
-	return waits && neverRan && s.DeletionTimestamp == nil &&
-		mentions(ready.Message, "Insufficient ", "Too many pods", "exceeded quota")
+	return waits && mentions(ready.Message, "Insufficient ", "Too many pods", "exceeded quota")
 }
 
 func wasUsed(s *v1alpha1.Sandbox) bool { return s.Spec.Reuses > 0 }
@@ -96,6 +104,9 @@ func move(claim *v1alpha1.SandboxClaim, own *v1alpha1.Sandbox, free *stock) (_ P
 	i := slices.IndexFunc(free.free, func(s *v1alpha1.Sandbox) bool {
 		return s.Reusable() && (s.Status.Phase == v1alpha1.SandboxReady || s.Unclean()) && Fits(s, &want)
 	})
+	if i < 0 && claim.Status.BoundAt == nil {
+		i = free.findForImage(&want)
+	}
 	if i < 0 {
 		return Placement{}, false
 	}
@@ -106,7 +117,9 @@ func move(claim *v1alpha1.SandboxClaim, own *v1alpha1.Sandbox, free *stock) (_ P
 		verdict := Verdict{Phase: claim.Status.Phase, Reason: ready.Reason, Message: ready.Message}
 		return Placement{Claim: claim, Verdict: verdict, reserves: true}, true
 	}
-	return Placement{Claim: claim, Verdict: FollowFor(claim, s), Sandbox: s, Leaves: own}, true
+	placement := assign(claim, s, &want)
+	placement.Leaves = own
+	return placement, true
 }
 
 // boundReusable returns the running reusable Sandboxes that are bound and not Settled, each with its claim. That is nil
@@ -148,40 +161,52 @@ func (p Places) awaitsHandover(placement Placement, soon *stock) bool {
 	return placement.Create != nil && isNew && soon.take(placement.Create) != nil
 }
 
-// expectedBack returns how many Sandboxes that a pool wants are with claims that may be short. If it replaced those,
-// each task would still cost a new pod.
-func (p Places) expectedBack(plan *PoolPlan) (count int) {
+// expectedBack returns how many Sandboxes that a pool wants are with claims that may be short, or between two such
+// claims, besides those that it has. If it replaced them, each task would still cost a new pod.
+func (p Places) expectedBack(plan *PoolPlan, has []*v1alpha1.Sandbox) (count int) {
+	expect := func(s *v1alpha1.Sandbox, left time.Duration) {
+		if left > 0 && s.Reusable() && reuse.Unavailability(s) == nil &&
+			(upToDate(s, plan.Wanted) || fitsWithImage(s, plan.Wanted)) {
+			count++
+			plan.recheckAfter(left)
+		}
+	}
 	for _, one := range slices.Concat(p.boundReusable(), p.Settled) {
 		left := shortTask
 		if one.Claim != nil && one.Claim.Status.BoundAt != nil {
 			left -= p.Now.Sub(one.Claim.Status.BoundAt.Time)
 		}
-		s := one.Sandbox
-		unavailable := apimeta.IsStatusConditionTrue(s.Status.Conditions, v1alpha1.ConditionReuseUnavailable)
-		if left > 0 && s.Reusable() && !unavailable && upToDate(s, plan.Wanted) {
-			count++
-			plan.recheckAfter(left)
+		expect(one.Sandbox, left)
+	}
+	for _, s := range p.Sandboxes {
+		if IsFree(s) && !slices.Contains(has, s) { // it has another image, or this decision assigns it
+			expect(s, p.lingers(s))
 		}
 	}
 	return count
 }
 
+// lingers returns how much longer a free Sandbox stays if no pool wants it.
+func (p Places) lingers(s *v1alpha1.Sandbox) time.Duration {
+	if !wasUsed(s) || usefulnessOf(s, p.Now) > starts {
+		return 0
+	}
+	return reuse.FreedAt(s).Add(reuse.Linger).Sub(p.Now)
+}
+
 // linger returns those of some unwanted Sandboxes that are to be deleted now, and notes when the next is due.
 func (p Places) linger(unwanted []*v1alpha1.Sandbox, out *Decision) []*v1alpha1.Sandbox {
 	return slices.DeleteFunc(unwanted, func(s *v1alpha1.Sandbox) bool {
-		left := reuse.FreedAt(s).Add(reuse.Linger).Sub(p.Now)
-		stays := wasUsed(s) && left > 0 && usefulnessOf(s, p.Now) <= starts
-		if stays {
-			out.Recheck = sooner(out.Recheck, left)
-		}
-		return stays
+		left := p.lingers(s)
+		out.Recheck = sooner(out.Recheck, left)
+		return left > 0
 	})
 }
 
 // reportReuse copies the condition ReuseUnavailable from a pool's Sandboxes.
 func (plan *PoolPlan) reportReuse(ready []*v1alpha1.Sandbox) {
 	for _, s := range ready {
-		if found := apimeta.FindStatusCondition(s.Status.Conditions, v1alpha1.ConditionReuseUnavailable); found != nil {
+		if found := reuse.Unavailability(s); found != nil {
 			copied := *found
 			copied.ObservedGeneration = plan.Object.Generation
 			apimeta.SetStatusCondition(&plan.Status.Conditions, copied)

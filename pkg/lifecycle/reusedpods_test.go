@@ -105,6 +105,15 @@ func boundToA(s *v1alpha1.Sandbox) {
 	s.Spec.ClaimRef = &v1alpha1.ClaimReference{UID: "a"}
 }
 
+func TestReusedSandbox_AboveALoweredLimit_IsNotPassedOn(t *testing.T) {
+	s := free("used", freedAgo(0))
+	p := withReuse(1, free("sandbox-of-a", boundToA), holder("a"), waiter("b", 0))
+	p.Sandboxes = append(p.Sandboxes, s)
+	decided := p.Decide()
+	assert.Equal(t, []*v1alpha1.Sandbox{s}, decided.Delete)
+	assert.Equal(t, v1alpha1.PhaseQueued, decided.Placements[0].Verdict.Phase)
+}
+
 func TestNewClaim_WaitsBriefly_ForThePodOfAClaimThatHasJustEnded(t *testing.T) {
 	ended := holder("a", func(c *v1alpha1.SandboxClaim) { c.Status.Stop = StopAt(now, false) })
 	p := withReuse(9, free("sandbox-of-a", boundToA), ended, waiter("b", 0), waiter("c", 0))

@@ -42,8 +42,9 @@ func usefulnessOf(s *v1alpha1.Sandbox, now time.Time) usefulness {
 
 // stock is the free Sandboxes of an AgentRuntime, the most useful first, and then the oldest.
 type stock struct {
-	free []*v1alpha1.Sandbox
-	now  time.Time
+	free   []*v1alpha1.Sandbox
+	now    time.Time
+	images NodeImages
 }
 
 func newStock(all []*v1alpha1.Sandbox, now time.Time) *stock {
@@ -64,11 +65,14 @@ func newStock(all []*v1alpha1.Sandbox, now time.Time) *stock {
 func (s *stock) take(want *v1alpha1.SandboxSpec) *v1alpha1.Sandbox {
 	for i, one := range s.free {
 		if usefulnessOf(one, s.now) > starts {
-			return nil
+			break
 		}
 		if Fits(one, want) {
 			return s.takeAt(i)
 		}
+	}
+	if i := s.findForImage(want); i >= 0 {
+		return s.takeAt(i)
 	}
 	return nil
 }

@@ -33,7 +33,7 @@ func (o Options) awaitOrder(ctx context.Context) (*poduse.Guard, error) {
 	defer func() { _ = listener.Close() }()
 	pod := cleaning.NewPod(o.ReuseVolumes, listener.Addr().(*net.TCPAddr).Port)
 	guard, err := poduse.NewGuard(o.ReuseKey, func(order poduse.Order) poduse.Report {
-		return execute(ctx, pod, order)
+		return o.execute(ctx, pod, order)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("--reuse: %w", err)
@@ -55,7 +55,7 @@ func (o Options) awaitOrder(ctx context.Context) (*poduse.Guard, error) {
 	return guard, graceful.Serve(waiting, web, listener, shutdownTimeout)
 }
 
-func execute(ctx context.Context, pod cleaning.Pod, order poduse.Order) poduse.Report {
+func (o Options) execute(ctx context.Context, pod cleaning.Pod, order poduse.Order) poduse.Report {
 	switch {
 	case order.Record:
 		original, err := pod.Record()
@@ -64,17 +64,22 @@ func execute(ctx context.Context, pod cleaning.Pod, order poduse.Order) poduse.R
 		}
 		return poduse.Report{Original: original}
 	case order.Restore != "":
-		if err := clean(ctx, pod, order); err != nil {
+		if err := o.clean(ctx, pod, order); err != nil {
 			return poduse.Report{Failure: err.Error()}
 		}
 	}
 	return poduse.Report{}
 }
 
-func clean(ctx context.Context, pod cleaning.Pod, order poduse.Order) error {
+func (o Options) clean(ctx context.Context, pod cleaning.Pod, order poduse.Order) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, cleanTimeout, fmt.Errorf("it took more than %s", cleanTimeout))
 	defer cancel()
-	if err := pod.Restore(ctx, order.Restore); err != nil {
+	if order.OtherImage && o.FullRoot {
+		if err := pod.CheckNoLinks(ctx); err != nil {
+			return err
+		}
+	}
+	if err := pod.Restore(ctx, order.Restore, order.OtherImage); err != nil {
 		return err
 	}
 	for _, proxy := range order.Proxies {

@@ -67,7 +67,8 @@ func (s strategy) PrepareForUpdate(_ context.Context, obj, old runtime.Object) {
 	unbound := box.Spec
 	unbound.ClaimRef = before.Spec.ClaimRef
 	switch {
-	case box.Spec.Reuses != before.Spec.Reuses: // in the same write, so that it is never both free and Ready
+	case box.Spec.Reuses != before.Spec.Reuses, box.Spec.Class.Image != before.Spec.Class.Image:
+		// In the same write, so that it is never Ready with an earlier container.
 		box.Generation++
 		freed := versioned(box).DeepCopy()
 		lifecycle.BeginCleaning(freed, s.clock.Now())

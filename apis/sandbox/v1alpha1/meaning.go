@@ -77,8 +77,16 @@ func (s *Sandbox) Reusable() bool {
 	return s.Spec.Class.Reuse && s.Spec.Workspace == nil && !s.RunsOnce() && !hasBrowserSession
 }
 
-// Unclean reports whether the Sandbox's pod may still have the processes or files of an earlier claim.
-func (s *Sandbox) Unclean() bool { return s.Status.Use != nil && s.Status.Use.Number != s.Spec.Reuses }
+// Unclean reports whether the Sandbox's pod may still have an earlier claim's processes or files, or another image.
+func (s *Sandbox) Unclean() bool {
+	return s.Status.Use != nil && s.Status.Use.Number != s.Spec.Reuses || s.ChangingImage()
+}
+
+// ChangingImage reports whether the Sandbox's pod has yet to serve with the image of its new claim.
+func (s *Sandbox) ChangingImage() bool {
+	use := s.Status.Use
+	return use != nil && use.Image != "" && use.Image != s.Spec.Class.Image
+}
 
 // Mounted is what a claim mounts, whichever of its two fields says so.
 func (s *SandboxClaimSpec) Mounted() SandboxMount {

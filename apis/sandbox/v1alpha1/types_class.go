@@ -171,7 +171,8 @@ type SandboxClassSpec struct {
 	GatewayOnly bool `json:"gatewayOnly,omitempty"`
 	// reuse keeps a pod when its claim ends, and gives it to a later claim of the same AgentRuntime with a new
 	// container and empty volumes. It requires gatewayOnly and toolServer, and rules out filesystem.workspace,
-	// readiness and further ports. A sandbox with a browser session is never reused.
+	// readiness and further ports. A sandbox with a browser session is never reused. With root, a free pod can also
+	// take another image.
 	// +optional
 	Reuse bool `json:"reuse,omitempty"`
 	// readiness is the sandbox's readiness probe. Defaults to a TCP connection to the first port, or to the tool server's /healthz

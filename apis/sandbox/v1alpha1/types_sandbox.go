@@ -22,8 +22,8 @@ type Sandbox struct {
 	// +k8s:opaqueType
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec defines the pod, and whom it is for. It is immutable, except for claimRef, reuses, and the fields that
-	// control when the pod stops.
+	// spec defines the pod, and whom it is for. It is immutable, except for claimRef, reuses, the image of a
+	// reusable pod, and the fields that control when the pod stops.
 	Spec SandboxSpec `json:"spec"`
 	// status is the observed state of the Sandbox.
 	// +optional
@@ -181,7 +181,7 @@ type SandboxStatus struct {
 	// +optional
 	// +k8s:opaqueType
 	Restored *RestoredContainer `json:"restored,omitempty"`
-	// freedAt is when its previous claim ended; unset unless it has been reused.
+	// freedAt is when its previous claim ended, or its image was last changed; unset if neither has happened.
 	// +optional
 	// +k8s:opaqueType
 	FreedAt *metav1.MicroTime `json:"freedAt,omitempty"`
@@ -212,10 +212,16 @@ type SandboxUse struct {
 	PodUID types.UID `json:"podUID"`
 	// containerID is the ID that the kubelet reports for it.
 	ContainerID string `json:"containerID"`
-	// imageID is the ID of the image with which the pod started.
+	// image is the Sandbox's spec.class.image at the time. It is empty if the pod cannot take another image.
+	// +optional
+	Image string `json:"image,omitempty"`
+	// imageID is the ID of that image, or else of the one with which the pod started.
 	ImageID string `json:"imageID"`
 	// memoryRequest is its memory request in bytes. The server lowers that by one to have the container replaced.
 	MemoryRequest int64 `json:"memoryRequest"`
+	// cpuRequest is its CPU request in millicores. The server lowers that by one with each change of the image.
+	// +optional
+	CPURequest int64 `json:"cpuRequest,omitempty"`
 	// keyID names the server's key from which the secret ID of the use is derived.
 	KeyID string `json:"keyID"`
 	// original describes the new pod's volumes and files in /etc, in a format that only its tool server reads. It is

@@ -15,12 +15,15 @@ func ValidateSandbox(box *sandbox.Sandbox) field.ErrorList {
 }
 
 // ValidateSandboxUpdate checks a changed Sandbox: its claim may be set once for each use, and it may be suspended and
-// resumed.
+// resumed. A reusable pod may get another image together with its claim.
 func ValidateSandboxUpdate(box, old *sandbox.Sandbox) field.ErrorList {
 	errs := validateMetaUpdate(&box.ObjectMeta, &old.ObjectMeta)
 	next, before := box.Spec, old.Spec
 	if before.ClaimRef == nil {
 		next.ClaimRef, next.ShutdownTime = nil, nil
+	}
+	if use := old.Status.Use; use != nil && use.Image != "" && before.ClaimRef == nil && box.Spec.ClaimRef != nil {
+		next.Class.Image = before.Class.Image
 	}
 	if before.Class.Reuse && before.ClaimRef != nil && next.ClaimRef == nil && next.Reuses == before.Reuses+1 {
 		next.ClaimRef, next.Reuses = before.ClaimRef, before.Reuses

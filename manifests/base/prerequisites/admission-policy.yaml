@@ -24,8 +24,10 @@ spec:
       expression: "request.operation == 'CREATE' ? dyn(object) : dyn(oldObject)"
     - name: written
       expression: "request.operation == 'DELETE' ? '' : request.resource.resource"
-    - name: runs
-      expression: variables.written in ['pods', 'deployments']
+    - name: resize
+      expression: request.?subResource.orValue('') == 'resize'
+    - name: runs # a resize cannot change what the rules with this variable check
+      expression: variables.written in ['pods', 'deployments'] && !variables.resize
     - name: spec # of the pod, if it runs one
       expression: "variables.written == 'deployments' ? dyn(object).spec.template.spec : dyn(object).spec"
     - name: name
@@ -56,8 +58,14 @@ spec:
         variables.written == 'pods' && variables.spec.containers.all(c, !c.?volumeMounts.orValue([]).exists(m, m.name == 'identity'))
     - name: sandbox # of a pod
       expression: variables.name.substring(0, variables.name.lastIndexOf('-'))
-    - name: resize
-      expression: request.?subResource.orValue('') == 'resize'
+    - name: reusable
+      expression: >-
+        variables.before.spec.containers.size() == 1
+        && variables.before.spec.containers[0].?command.orValue([]).exists(arg, arg.startsWith('--reuse='))
+    - name: mutable # the fields of a pod's spec
+      expression: >-
+        variables.agent ? ['schedulingGates', 'activeDeadlineSeconds']
+        : variables.reusable && variables.spec.?securityContext.runAsUser.orValue(1) == 0 ? ['containers'] : []
     - name: fullRootRuntimeClasses # the same as the server's --full-root-runtime-classes
       expression: "[]"
     - name: mayHaveFullRoot # a pod that runs already can still get annotations after its namespace has lost the label
@@ -92,25 +100,27 @@ spec:
         || variables.before.metadata.?ownerReferences.orValue([]).exists(o, o.kind == 'Sandbox' && o.apiVersion.startsWith('sandbox.omnia/'))
       message: this is no sandbox's object
       reason: Forbidden
-    # Kubernetes itself sees to it that gates are only removed, and that a deadline only gets shorter.
+    # Kubernetes itself sees to it that gates are only removed, a deadline only gets shorter, and a container changes
+    # only its image.
     - expression: >-
         variables.written != 'pods' || request.operation == 'CREATE' || variables.resize || variables.spec == variables.before.spec
-        || variables.agent && [variables.spec, variables.before.spec].all(spec, spec.all(field, field in ['schedulingGates', 'activeDeadlineSeconds']
+        || [variables.spec, variables.before.spec].all(spec, spec.all(field, field in variables.mutable
           || variables.spec[?field] == variables.before.spec[?field]))
-      message: the spec of a sandbox's pod may not be changed, except for an agent's scheduling gate and deadline
+      message: >-
+        the spec of a sandbox's pod may not be changed, except for an agent's scheduling gate and deadline, and the
+        image of a reusable pod with root
       reason: Forbidden
     # Kubernetes itself sees to it that a resize changes only resources and their resizePolicy.
     - expression: >-
         !variables.resize
-        || variables.spec.containers.size() == 1 && variables.spec.?resources == variables.before.spec.?resources
+        || variables.reusable && variables.spec.?resources == variables.before.spec.?resources
         && variables.spec.?initContainers == variables.before.spec.?initContainers
         && variables.spec.?volumes == variables.before.spec.?volumes
         && variables.before.spec.containers.all(old, variables.spec.containers.all(c,
-          old.?command.orValue([]).exists(arg, arg.startsWith('--reuse='))
-          && c.?resizePolicy == old.?resizePolicy && c.resources.?limits == old.resources.?limits
-          && c.resources.requests.?cpu == old.resources.requests.?cpu
-          && !quantity(c.resources.requests.memory).isGreaterThan(quantity(old.resources.requests.memory))))
-      message: the server may resize only a reusable sandbox's pod, and only by lowering its memory request
+          c.?resizePolicy == old.?resizePolicy && c.resources.?limits == old.resources.?limits
+          && c.resources.requests.all(name,
+            !quantity(c.resources.requests[name]).isGreaterThan(quantity(old.resources.requests[?name].orValue('0'))))))
+      message: the server may resize only a reusable sandbox's pod, and only by lowering its requests
       reason: Forbidden
     # A probe and a hook are sent by the node.
     - expression: >-

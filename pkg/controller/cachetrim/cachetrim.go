@@ -207,15 +207,24 @@ func trimPod(pod *corev1.Pod) {
 	pod.Status.ContainerStatuses = noteworthy(old.ContainerStatuses, isEnrolment || otherImage)
 }
 
-// trimReusablePod also keeps what reuse.ContainerOf reads.
+// trimReusablePod also keeps what package reuse reads.
 func trimReusablePod(pod *corev1.Pod) {
-	c, old := reuse.ContainerOf(pod), pod.Status
-	annotations := map[string]string{reuse.AnnotationKey: lifecycle.Clip(pod.Annotations[reuse.AnnotationKey], 64)}
+	old := pod.Status
+	annotations := map[string]string{}
+	for _, name := range []string{reuse.AnnotationKey, reuse.AnnotationImage} {
+		annotations[name] = lifecycle.Clip(pod.Annotations[name], maxMeta)
+	}
+	var containers []corev1.Container
+	for _, c := range pod.Spec.Containers {
+		if c.Name == v1alpha1.SandboxContainer {
+			containers = []corev1.Container{{Name: c.Name, Image: lifecycle.Clip(c.Image, maxMeta)}}
+			containers[0].Resources.Requests = c.Resources.Requests
+		}
+	}
 	trimPod(pod)
 	maps.Copy(annotations, pod.Annotations)
 	pod.Annotations = annotations
-	pod.Spec.Containers = []corev1.Container{{Name: v1alpha1.SandboxContainer}}
-	reuse.SetMemoryRequest(pod, c.Requested)
+	pod.Spec.Containers = containers
 	pod.Status.ContainerStatuses = noteworthy(old.ContainerStatuses, true)
 	for i, status := range old.ContainerStatuses {
 		pod.Status.ContainerStatuses[i].ContainerID = status.ContainerID

@@ -8,6 +8,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
@@ -37,6 +38,7 @@ func (r *Reconciler) gather(ctx context.Context, key types.NamespacedName) (plac
 	if places.Sandboxes, err = r.withJustBound(ctx, places.Claims, places.Sandboxes); err != nil {
 		return nil, 0, err
 	}
+	places.NodeImages = r.imagesOn(ctx, places.NodesToCompare())
 	return places, requeueAfter, r.gatherForNewSandboxes(ctx, key.Namespace, places)
 }
 
@@ -78,6 +80,28 @@ func (r *Reconciler) gatherForNewSandboxes(ctx context.Context, namespace string
 		places.Storage, err = volumes.Find(ctx, r.Clusters, namespace)
 	}
 	return err
+}
+
+// nodeImagesTTL is how often a kubelet lists its images.
+const nodeImagesTTL = 30 * time.Second
+
+// imagesOn returns no images for a node that cannot be read.
+func (r *Reconciler) imagesOn(ctx context.Context, nodes sets.Set[string]) lifecycle.NodeImages {
+	out := lifecycle.NodeImages{}
+	for name := range nodes {
+		if kept, known := r.nodeImages.Get(name); known {
+			out[name] = kept.(sets.Set[string])
+			continue
+		}
+		out[name] = sets.New[string]()
+		if node := r.ReadNode(ctx, name); node != nil {
+			for _, image := range node.Status.Images {
+				out[name].Insert(image.Names...)
+			}
+		}
+		r.nodeImages.Set(name, out[name], nodeImagesTTL)
+	}
+	return out
 }
 
 // readClass adds a class to those that were read, unless it is among them.

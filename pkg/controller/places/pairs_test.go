@@ -69,5 +69,6 @@ func TestPairCache_BeforeTheEvents_HasANewSandbox_AndReadsNoSettledPair(t *testi
 	_, _, err := w.pass()
 	require.NoError(t, err)
 	w.Lags["SandboxClaim a"] = nil
-	require.Equal(t, []string{"claim new", "Sandbox " + w.status("new").SandboxName, "a with sa"}, w.describe(&w.r.pairs))
+	want := []string{"claim new", "Sandbox " + w.status("new").SandboxName, "a with sa"}
+	require.Equal(t, want, w.describe(&w.r.pairs))
 }

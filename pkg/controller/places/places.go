@@ -6,6 +6,7 @@
 package places
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	expiring "k8s.io/apimachinery/pkg/util/cache"
 	"k8s.io/klog/v2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
@@ -44,6 +46,8 @@ type Reconciler struct {
 	pairs     pairCache
 	arrivals  arrivals
 	targets   targets
+	// nodeImages has a sets.Set[string] for each node that was read within nodeImagesTTL.
+	nodeImages *expiring.Expiring
 }
 
 var _ reconcile.Reconciler = &Reconciler{}
@@ -178,7 +182,7 @@ func (r *Reconciler) apply(ctx context.Context, p *pass, decided *lifecycle.Plac
 			return err
 		}
 	case decided.Sandbox != nil && lifecycle.IsFree(decided.Sandbox):
-		if bound, err := r.bind(ctx, decided.Sandbox, claim); err != nil || !bound {
+		if bound, err := r.bind(ctx, decided); err != nil || !bound {
 			p.unfinished.Store(true)
 			return err
 		}
@@ -212,8 +216,10 @@ func (r *Reconciler) apply(ctx context.Context, p *pass, decided *lifecycle.Plac
 }
 
 // bind binds a free Sandbox to a claim. It returns false if the Sandbox has changed since it was read: another claim may have it by now.
-func (r *Reconciler) bind(ctx context.Context, free *v1alpha1.Sandbox, claim *v1alpha1.SandboxClaim) (bool, error) {
+func (r *Reconciler) bind(ctx context.Context, decided *lifecycle.Placement) (bool, error) {
+	free, claim := decided.Sandbox, decided.Claim
 	s := free.DeepCopy()
+	s.Spec.Class.Image = cmp.Or(decided.Image, s.Spec.Class.Image)
 	s.Spec.ClaimRef = claimRef(claim)
 	err := r.Own.Patch(ctx, s, client.MergeFromWithOptions(free, client.MergeFromWithOptimisticLock{}))
 	if apierrors.IsNotFound(err) || apierrors.IsConflict(err) {

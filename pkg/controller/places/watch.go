@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	expiring "k8s.io/apimachinery/pkg/util/cache"
 	"k8s.io/klog/v2"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -28,7 +29,7 @@ func Add(ctx context.Context, to setup.Clusters) error {
 	if err := setup.Fill(ctx, to.Host.Cache, &omniav1alpha1.ToolRegistry{}, &omniav1alpha1.Workspace{}, &corev1.PersistentVolumeClaim{}); err != nil {
 		return err
 	}
-	r := &Reconciler{Clusters: to}
+	r := &Reconciler{Clusters: to, nodeImages: expiring.NewExpiringWithClock(to.Clock)}
 	err := builder.ControllerManagedBy(to.Manager).Named("places").WithOptions(to.Options(workers)).
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxClaim{}, runtimeOfClaim, waitingFirst,
 			invalidating(&r.pairs, competes()), predicate.Not(boundFromStart()))).

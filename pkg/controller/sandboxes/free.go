@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
@@ -23,7 +24,7 @@ const protectAfter = 5 * time.Second
 // protect tells autoscalers not to evict the pod, once a claim has the Sandbox. The pod of a session also gets its deadline.
 func (r *Reconciler) protect(ctx context.Context, w *work, pod *corev1.Pod) error {
 	switch s, evictable := w.sandbox, pod.Annotations[hostobjects.SafeToEvict] == "true"; {
-	case s.Unclean(): // most pods change hands too quickly to be worth a write
+	case s.Unclean() && r.Clock.Since(reuse.FreedAt(s)) < reuse.Timeout: // only a long pull is worth a write
 		w.requeueAfter = setup.Soonest(w.requeueAfter, protectAfter)
 		return nil
 	case s.Spec.ClaimRef == nil && s.Spec.Reuses > 0 && !evictable:

@@ -46,6 +46,7 @@ func (r *Reconciler) sendOrder(s *v1alpha1.Sandbox, use v1alpha1.SandboxUse, pod
 	order := poduse.Order{Number: use.Number, ID: reuse.ID(&use, r.Keys), Record: s.Status.Use == nil}
 	if s.Unclean() {
 		order.Restore = use.Original
+		order.OtherImage = s.ChangingImage()
 	}
 	return func(ctx context.Context, _ func(int64)) (none lifecycle.Transfer, err error) {
 		ctx, cancel := context.WithTimeout(ctx, canary.Timeout)
@@ -73,13 +74,14 @@ func (r *Reconciler) sendOrder(s *v1alpha1.Sandbox, use v1alpha1.SandboxUse, pod
 	}
 }
 
-// confirmUse fails if the store has a later use or container of a Sandbox.
+// confirmUse fails if the store has a later use, image or container of a Sandbox.
 func (r *Reconciler) confirmUse(ctx context.Context, s *v1alpha1.Sandbox) error {
 	stored := &v1alpha1.Sandbox{}
 	if err := r.Own.Live.Get(ctx, client.ObjectKeyFromObject(s), stored); err != nil {
 		return err
 	}
-	if stored.UID != s.UID || stored.Spec.Reuses != s.Spec.Reuses || !ptr.Equal(stored.Status.Use, s.Status.Use) {
+	sameSpec := stored.Spec.Reuses == s.Spec.Reuses && stored.Spec.Class.Image == s.Spec.Class.Image
+	if stored.UID != s.UID || !sameSpec || !ptr.Equal(stored.Status.Use, s.Status.Use) {
 		return errChanged
 	}
 	return nil

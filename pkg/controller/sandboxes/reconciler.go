@@ -212,7 +212,7 @@ func (r *Reconciler) advance(ctx context.Context, w *work) (lifecycle.Observed, 
 		}
 		seen.Pod = hostobjects.ObservePod(pod)
 		if s.Unclean() {
-			seen.Obstacle = lifecycle.Cleaning()
+			seen.Obstacle = lifecycle.Cleaning(s)
 		}
 	}
 	if pod != nil && !seen.Obstacle.Exists() {

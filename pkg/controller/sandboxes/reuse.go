@@ -8,7 +8,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -107,11 +106,17 @@ func (r *Reconciler) advanceUse(ctx context.Context, w *work, pod *corev1.Pod) (
 		step, why = reuse.Wait, nil
 	}
 	switch step {
-	case reuse.Restart:
-		why, err = r.restart(ctx, s, pod)
+	case reuse.ChangeImage:
+		why, err = r.changeImage(ctx, s, pod)
+	case reuse.Resize:
+		if !r.awaitsNextClaim(ctx, w) {
+			why, err = r.resize(ctx, s, pod)
+		}
 	case reuse.Open:
 		why = r.open(facts)
 	case reuse.Wait, reuse.Serve:
+	}
+	if step != reuse.Open {
 		r.orders.Forget(client.ObjectKeyFromObject(s))
 	}
 	if why != nil {
@@ -134,25 +139,6 @@ func notReady(pod *corev1.Pod) *corev1.Pod {
 		pod.Status.ContainerStatuses[i].Ready = false
 	}
 	return pod
-}
-
-// restart asks the kubelet to replace a pod's container.
-func (r *Reconciler) restart(ctx context.Context, s *v1alpha1.Sandbox, pod *corev1.Pod) (*reuse.Discard, error) {
-	resized := pod.DeepCopy()
-	reuse.SetMemoryRequest(resized, reuse.NextRequest(s))
-	patch := client.StrategicMergeFrom(pod, client.MergeFromWithOptimisticLock{})
-	err := r.Host.SubResource("resize").Patch(ctx, resized, patch)
-	switch {
-	case apierrors.IsConflict(err):
-		return nil, errChanged
-	case setup.Refused(err), apierrors.IsNotFound(err):
-		return &reuse.Discard{Reason: reuse.NotRestarted, Message: fmt.Sprint("its resize was refused: ", err)}, nil
-	case err != nil:
-		return &reuse.Discard{Reason: reuse.Unavailable, Message: fmt.Sprint("its resize failed: ", err)}, nil
-	case reuse.ContainerOf(resized).Requested != reuse.NextRequest(s):
-		return &reuse.Discard{Reason: reuse.NotRestarted, Message: "a webhook has changed its resize"}, nil
-	}
-	return nil, nil
 }
 
 // reportReuse sets the condition ReuseUnavailable while the restarts of a Sandbox's class keep failing.

@@ -104,6 +104,7 @@ func addIndexes(ctx context.Context, to setup.Clusters) error {
 		{to.Host, &discoveryv1.EndpointSlice{}, bySandbox, nameOf},
 		{to.Host, &networkingv1.NetworkPolicy{}, bySelected, selectedBy},
 		{to.Own, &v1alpha1.Sandbox{}, byAllowedService, allowedServices},
+		{to.Own, &v1alpha1.SandboxClaim{}, byAwaitedPod, awaitedPod},
 	} {
 		if err := index.in.Cache.IndexField(ctx, index.object, index.by, index.values); err != nil {
 			return fmt.Errorf("indexing %T by %s: %w", index.object, index.by, err)

@@ -57,11 +57,11 @@ func WatchBatched[T client.Object](in cache.Cache, object T, requests func(conte
 // caller is still being answered.
 const TakenDelay = 250 * time.Millisecond
 
-// Taken passes only free Sandboxes that get a claim or a session.
+// Taken passes only free Sandboxes that get a claim or a session, and need no new container for it.
 func Taken() predicate.TypedPredicate[*v1alpha1.Sandbox] {
 	only := predicate.NewTypedPredicateFuncs(func(*v1alpha1.Sandbox) bool { return false })
 	only.UpdateFunc = func(e event.TypedUpdateEvent[*v1alpha1.Sandbox]) bool {
-		return lifecycle.IsFree(e.ObjectOld) && e.ObjectNew.Spec.ClaimRef != nil
+		return lifecycle.IsFree(e.ObjectOld) && e.ObjectNew.Spec.ClaimRef != nil && !e.ObjectNew.Unclean()
 	}
 	return only
 }

@@ -28,7 +28,9 @@ func infoOf(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) *v1alpha1.Sandbox
 	class := &s.Spec.Class
 	port, _ := class.ToolPort()
 	info.ToolPort = port.Name
-	info.Image = class.Image
+	if !s.Reusable() || s.IsFor(claim) { // the claim may have just ended
+		info.Image = class.Image
+	}
 	info.FullRoot = class.FullRoot
 	info.Snapshots = class.Snapshots
 	info.User = class.UserName()

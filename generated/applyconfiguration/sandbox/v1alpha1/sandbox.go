@@ -21,8 +21,8 @@ type SandboxApplyConfiguration struct {
 	v1.TypeMetaApplyConfiguration `json:""`
 	// metadata is the object's metadata. The NetworkPolicy and the Service have the Sandbox's name.
 	*v1.ObjectMetaApplyConfiguration `json:"metadata,omitempty"`
-	// spec defines the pod, and whom it is for. It is immutable, except for claimRef, reuses, and the fields that
-	// control when the pod stops.
+	// spec defines the pod, and whom it is for. It is immutable, except for claimRef, reuses, the image of a
+	// reusable pod, and the fields that control when the pod stops.
 	Spec *SandboxSpecApplyConfiguration `json:"spec,omitempty"`
 	// status is the observed state of the Sandbox.
 	Status *SandboxStatusApplyConfiguration `json:"status,omitempty"`

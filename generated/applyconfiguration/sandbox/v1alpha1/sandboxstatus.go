@@ -42,7 +42,7 @@ type SandboxStatusApplyConfiguration struct {
 	Restarts *int32 `json:"restarts,omitempty"`
 	// restored is the container into which the claim's snapshot was last restored; unset until the current pod has had it.
 	Restored *RestoredContainerApplyConfiguration `json:"restored,omitempty"`
-	// freedAt is when its previous claim ended; unset unless it has been reused.
+	// freedAt is when its previous claim ended, or its image was last changed; unset if neither has happened.
 	FreedAt *v1.MicroTime `json:"freedAt,omitempty"`
 	// use describes the last container that the server has allowed to serve. It is set only if the class has reuse.
 	Use *SandboxUseApplyConfiguration `json:"use,omitempty"`

@@ -20,10 +20,14 @@ type SandboxUseApplyConfiguration struct {
 	PodUID *types.UID `json:"podUID,omitempty"`
 	// containerID is the ID that the kubelet reports for it.
 	ContainerID *string `json:"containerID,omitempty"`
-	// imageID is the ID of the image with which the pod started.
+	// image is the Sandbox's spec.class.image at the time. It is empty if the pod cannot take another image.
+	Image *string `json:"image,omitempty"`
+	// imageID is the ID of that image, or else of the one with which the pod started.
 	ImageID *string `json:"imageID,omitempty"`
 	// memoryRequest is its memory request in bytes. The server lowers that by one to have the container replaced.
 	MemoryRequest *int64 `json:"memoryRequest,omitempty"`
+	// cpuRequest is its CPU request in millicores. The server lowers that by one with each change of the image.
+	CPURequest *int64 `json:"cpuRequest,omitempty"`
 	// keyID names the server's key from which the secret ID of the use is derived.
 	KeyID *string `json:"keyID,omitempty"`
 	// original describes the new pod's volumes and files in /etc, in a format that only its tool server reads. It is
@@ -61,6 +65,14 @@ func (b *SandboxUseApplyConfiguration) WithContainerID(value string) *SandboxUse
 	return b
 }
 
+// WithImage sets the Image field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Image field is set to the value of the last call.
+func (b *SandboxUseApplyConfiguration) WithImage(value string) *SandboxUseApplyConfiguration {
+	b.Image = &value
+	return b
+}
+
 // WithImageID sets the ImageID field in the declarative configuration to the given value
 // and returns the receiver, so that objects can be built by chaining "With" function invocations.
 // If called multiple times, the ImageID field is set to the value of the last call.
@@ -74,6 +86,14 @@ func (b *SandboxUseApplyConfiguration) WithImageID(value string) *SandboxUseAppl
 // If called multiple times, the MemoryRequest field is set to the value of the last call.
 func (b *SandboxUseApplyConfiguration) WithMemoryRequest(value int64) *SandboxUseApplyConfiguration {
 	b.MemoryRequest = &value
+	return b
+}
+
+// WithCPURequest sets the CPURequest field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the CPURequest field is set to the value of the last call.
+func (b *SandboxUseApplyConfiguration) WithCPURequest(value int64) *SandboxUseApplyConfiguration {
+	b.CPURequest = &value
 	return b
 }
 

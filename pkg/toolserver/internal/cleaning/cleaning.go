@@ -43,15 +43,20 @@ type original struct {
 	Addresses []string
 	// Entries has the files, the volumes, and the folders that the container runtime has created in them, by path.
 	Entries map[string]entry
+	Layout  layout
 }
 
 // Record describes a pod that no claim has used. It fails if the pod could not be cleaned.
 func (p Pod) Record() (string, error) {
-	var state original
 	paths, err := p.paths()
 	if err != nil {
 		return "", err
 	}
+	return record(paths, layoutOf(paths))
+}
+
+func record(paths []string, of layout) (_ string, err error) {
+	state := original{Layout: of}
 	state.Entries = map[string]entry{}
 	for _, path := range paths {
 		if state.Entries[path], err = describe(path); err != nil {
@@ -72,7 +77,7 @@ func (p Pod) Record() (string, error) {
 }
 
 // Restore returns the pod to what Record has described. Its errors contain no name that the earlier claim has chosen.
-func (p Pod) Restore(ctx context.Context, recorded string) error {
+func (p Pod) Restore(ctx context.Context, recorded string, otherImage bool) error {
 	var state original
 	if err := json.Unmarshal([]byte(recorded), &state); err != nil {
 		return err
@@ -92,8 +97,12 @@ func (p Pod) Restore(ctx context.Context, recorded string) error {
 			return fmt.Errorf("restoring %s: %w", path, err)
 		}
 	}
-	if now, err := p.Record(); err != nil || now != recorded {
-		return errors.New("the pod's mounts or addresses have changed since it started")
+	paths, pathsErr := p.paths()
+	if otherImage { // Some runtimes may number each container's devices anew, and can still reuse a pod for one image.
+		state.Layout = layoutOf(paths)
+	}
+	if now, err := record(paths, state.Layout); err != nil || pathsErr != nil || now != recorded {
+		return errors.New("the pod's mounts, addresses or working folder have changed since it started")
 	}
 	return nil
 }

@@ -81,7 +81,7 @@ func (o *logsOptions) confineToUse(cmd *cobra.Command, claim *v1alpha1.SandboxCl
 		return nil
 	case s.Unclean():
 		return fmt.Errorf("claim %s has no log yet, because its pod is being cleaned: try again", claim.Name)
-	case previous && s.Spec.Reuses > 0 && s.Status.LastDisruption == nil:
+	case previous && s.Status.FreedAt != nil && s.Status.LastDisruption == nil:
 		return fmt.Errorf("the sandbox of claim %s has not restarted: leave out --previous", claim.Name)
 	}
 	// kubectl stays with one container. If the claim has the pod when the first line arrives, it is the right one.

@@ -1,0 +1,84 @@
+package sandboxes
+
+import (
+	"context"
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+)
+
+// These writes make the kubelet replace the container of a reusable pod.
+
+// byAwaitedPod indexes the claims that would take a free pod by their runtime and class.
+const byAwaitedPod = "awaited-pod"
+
+func awaitedPod(o client.Object) []string {
+	if claim := o.(*v1alpha1.SandboxClaim); lifecycle.WaitsForPod(claim) {
+		return []string{claim.RuntimeName() + "/" + claim.Spec.ClassRef.Name}
+	}
+	return nil
+}
+
+// awaitsNextClaim reports whether a free Sandbox is about to get a claim, whose image could cost a second restart.
+func (r *Reconciler) awaitsNextClaim(ctx context.Context, w *work) bool {
+	s := w.sandbox
+	left := reuse.ClaimDelay - r.Clock.Since(reuse.FreedAt(s))
+	if left <= 0 || !lifecycle.IsFree(s) || !reuse.TakesOtherImages(s) {
+		return false
+	}
+	var waiting v1alpha1.SandboxClaimList
+	err := r.Own.List(ctx, &waiting, client.InNamespace(s.Namespace), client.Limit(1),
+		client.MatchingFields{byAwaitedPod: s.RuntimeName() + "/" + s.Spec.ClassRef.Name},
+		client.DisableReadYourWritesConsistency)
+	if err != nil || len(waiting.Items) == 0 {
+		return false
+	}
+	w.requeueAfter = setup.Soonest(w.requeueAfter, left, reuse.ClaimDelay/4) // the claim may get another Sandbox
+	return true
+}
+
+// changeImage gives a pod the image of its Sandbox. The pod becomes the cluster's response.
+func (r *Reconciler) changeImage(ctx context.Context, s *v1alpha1.Sandbox, pod *corev1.Pod) (*reuse.Discard, error) {
+	before := pod.DeepCopy()
+	reuse.SetImage(pod, s.Spec.Class.Image)
+	switch err := r.Host.Patch(ctx, pod, client.StrategicMergeFrom(before, client.MergeFromWithOptimisticLock{})); {
+	case apierrors.IsConflict(err):
+		return nil, errChanged
+	case err != nil:
+		return &reuse.Discard{Reason: reuse.ImageNotChanged, Message: fmt.Sprint("its update failed: ", err)}, nil
+	}
+	if why := reuse.CheckImageChange(before, pod); why != nil {
+		return why, nil
+	}
+	why, err := r.resize(ctx, s, pod)
+	if why != nil {
+		why.Reason = reuse.ImageNotChanged // restarts with the same image may still work
+	}
+	return why, err
+}
+
+// resize lowers a request of a pod.
+func (r *Reconciler) resize(ctx context.Context, s *v1alpha1.Sandbox, pod *corev1.Pod) (*reuse.Discard, error) {
+	before, resized := pod.DeepCopy(), pod.DeepCopy()
+	before.UID = "" // so the patch names it. The resourceVersion would conflict with the kubelet's updates
+	reuse.LowerRequest(resized, s)
+	asked := reuse.ContainerOf(resized).Requested
+	switch err := r.Host.SubResource("resize").Patch(ctx, resized, client.StrategicMergeFrom(before)); {
+	case apierrors.IsConflict(err):
+		return nil, errChanged
+	case setup.Refused(err), apierrors.IsNotFound(err):
+		return &reuse.Discard{Reason: reuse.NotRestarted, Message: fmt.Sprint("its resize was refused: ", err)}, nil
+	case err != nil:
+		return &reuse.Discard{Reason: reuse.Unavailable, Message: fmt.Sprint("its resize failed: ", err)}, nil
+	case reuse.ContainerOf(resized).Requested != asked:
+		return &reuse.Discard{Reason: reuse.NotRestarted, Message: "a webhook has changed its resize"}, nil
+	}
+	return nil, nil
+}
