@@ -21,6 +21,8 @@ NO_RECORD := -skip='^TestRecord$$'
 # The tests of test/clients that make test leaves to test-snapshot-store, because they are slow.
 SNAPSHOT_CLIENTS := '^Test(Snapshots_Python|Snapshots_TypeScript|E2B_Snapshots|Templates_.*)$$'
 PROPERTY_TIMEOUT := 60m
+PROPERTY = $(SUITE) -timeout $(PROPERTY_TIMEOUT) ./test/property/... \
+	$(if $(CHECKS),-rapid.checks=$(CHECKS)) $(if $(SEED),-rapid.seed=$(SEED))
 CHAOS_ROUND_TIMEOUT := 170m
 ABUSE_DURATION ?= 10m
 BENCH_NODES := 10
@@ -166,7 +168,11 @@ integration: test-cluster ## Test the server behind a real aggregator, with fake
 
 .PHONY: property
 property: test-cluster ## Play agents and time at random against the server (CHECKS=n worlds; SEED=n to replay)
-	$(SUITE) -timeout $(PROPERTY_TIMEOUT) ./test/property/... $(if $(CHECKS),-rapid.checks=$(CHECKS)) $(if $(SEED),-rapid.seed=$(SEED))
+	$(PROPERTY) -skip=InReusedPods
+
+.PHONY: property-reuse
+property-reuse: test-cluster ## The same with real pods that are reused, and change their images
+	$(PROPERTY) -run=InReusedPods
 
 .PHONY: e2e-sandboxes
 e2e-sandboxes: test-cluster ## Test sandboxes in real pods

@@ -25,6 +25,7 @@ jobs:
           - e2e-sandboxes
           - integration
           - property
+          - property-reuse
           - test-abuse
           - test-browser
           - test-cgroup-v2

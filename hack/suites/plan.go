@@ -64,7 +64,7 @@ var parts = []stage{
 			"test-quickstart", "test-scores", "test-oracles", "test-reuse", "test-inspect-reuse"),
 		slices.Concat(
 			onSideClusters("integration", "property", "test-isolation", "test-chaos", "test-ha", "test-doctor",
-				"test-snapshot-faults", "test-suspension-faults", "test-images", "test-handovers"),
+				"test-snapshot-faults", "test-suspension-faults", "test-images", "test-handovers", "property-reuse"),
 			// These download first, and then start a side cluster or a virtual machine.
 			onMachine("test-nodes", "test-cgroup-v2"),
 		),

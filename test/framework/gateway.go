@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 
@@ -129,4 +130,11 @@ func Reuse(s *v1alpha1.SandboxClassSpec) {
 	s.GatewayOnly = true
 	s.Reuse = true
 	s.Readiness = nil
+}
+
+// WithNamedImages makes a class of WithToolServer run as root, and permits the NamedImages.
+func WithNamedImages(s *v1alpha1.SandboxClassSpec) {
+	AsRoot(s)
+	s.Resources.Requests[corev1.ResourceCPU] = resource.MustParse("50m")
+	s.AllowedSettings = &v1alpha1.AllowedSettings{Images: NamedImages}
 }

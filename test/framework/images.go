@@ -61,12 +61,26 @@ func (c *Cluster) LoadBusyboxImage(ctx context.Context) error {
 	return c.loadBusybox(ctx, BusyboxImage, nil)
 }
 
-func (c *Cluster) loadBusybox(ctx context.Context, name string, files map[string]string) error {
+// NamedImages are BusyboxImage with their own name in the variable IMAGE.
+var NamedImages = []string{"sandbox.omnia/named:a", "sandbox.omnia/named:b", "sandbox.omnia/named:c"}
+
+// LoadNamedImages loads those on the real node, and then calls LoadToolImages.
+func (c *Cluster) LoadNamedImages(ctx context.Context) error {
+	for _, name := range NamedImages {
+		if err := c.loadBusybox(ctx, name, nil, "IMAGE="+name); err != nil {
+			return err
+		}
+	}
+	return c.LoadToolImages(ctx)
+}
+
+func (c *Cluster) loadBusybox(ctx context.Context, name string, files map[string]string, env ...string) error {
 	busybox, links, err := c.busybox(ctx)
 	if err != nil {
 		return err
 	}
 	spec := image.Spec{Reference: name, Binary: busybox, Args: []string{"sh"}, Env: []string{"PATH=/bin:/usr/bin"}, Files: files, Links: links}
+	spec.Env = append(spec.Env, env...)
 	return c.LoadImage(ctx, filepath.Join(c.Info.Dir, "images", "busybox.tar"), spec)
 }
 

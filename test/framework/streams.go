@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -22,8 +23,23 @@ func (c ToolCaller) API(ctx context.Context, url, action, body string, into any)
 
 // Streams acquires a sandbox, given its URL for MCP, and returns what calls it with its own token.
 func (c ToolCaller) Streams(ctx context.Context, url string) (Streams, error) {
-	var answer struct{ Token string }
-	err := c.API(ctx, url, "acquire", `{"issueToken": true}`, &answer)
+	return c.StreamsIn(ctx, url, "")
+}
+
+// StreamsIn is Streams for a sandbox with this image. An empty one means the class's own.
+func (c ToolCaller) StreamsIn(ctx context.Context, url, image string) (Streams, error) {
+	body := `{"issueToken": true}`
+	if image != "" {
+		body = fmt.Sprintf(`{"issueToken": true, "settings": {"image": %q}}`, image)
+	}
+	var answer struct {
+		Token    string
+		Settings struct{ Image string }
+	}
+	err := c.API(ctx, url, "acquire", body, &answer)
+	if err == nil && image != "" && answer.Settings.Image != image {
+		err = fmt.Errorf("the sandbox has the image %q and not %q", answer.Settings.Image, image)
+	}
 	base, _, _ := strings.Cut(url, "/mcp/")
 	return Streams{Client: c.Client, Base: base, Token: answer.Token}, err
 }

@@ -1,6 +1,8 @@
 package judge
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -37,6 +39,8 @@ type Options struct {
 	Clock clock.PassiveClock
 	// Limits are what a runtime may have just now.
 	Limits func(runtime string) Limits
+	// Reuse means that a Sandbox may be freed, and go to another claim.
+	Reuse bool
 	// Hopeless says of a claim that it can never have a sandbox, so that others go before it; nil means that none is.
 	Hopeless func(*Claim) bool
 	// Say is told what happens.
@@ -91,6 +95,7 @@ type Events struct {
 	revisions map[string]int64     // of each object's last write, by its key below Prefix
 	all       map[types.UID]*Claim // also those that are gone, as they last were
 	gone      map[types.UID]time.Time
+	served    map[string]types.UID // the claim of each container of a reusable pod
 	broken    []Broken
 	counted   sets.Set[string]
 	moved     chan struct{} // closed, and made anew, with each event
@@ -100,7 +105,8 @@ type Events struct {
 // New gives a judge that watches nothing yet.
 func New(options Options) *Events {
 	return &Events{Options: options, claims: map[string]*Claim{}, sandboxes: map[string]*v1alpha1.Sandbox{}, revisions: map[string]int64{},
-		all: map[types.UID]*Claim{}, gone: map[types.UID]time.Time{}, counted: sets.New[string](), moved: make(chan struct{})}
+		all: map[types.UID]*Claim{}, gone: map[types.UID]time.Time{}, counted: sets.New[string](),
+		moved: make(chan struct{}), served: map[string]types.UID{}}
 }
 
 // Watch watches until ctx ends. There must be no claims yet.
@@ -154,6 +160,10 @@ func (e *Events) follow(ctx context.Context, next int64) {
 			if answer.Err() != nil {
 				break
 			}
+			// One transaction can create a claim and bind a Sandbox to it. The keys of claims sort first.
+			slices.SortFunc(answer.Events, func(a, b *clientv3.Event) int {
+				return cmp.Or(cmp.Compare(a.Kv.ModRevision, b.Kv.ModRevision), bytes.Compare(a.Kv.Key, b.Kv.Key))
+			})
 			for _, event := range answer.Events {
 				if key := strings.TrimPrefix(string(event.Kv.Key), e.Prefix); e.judged(key) {
 					e.Change(func() {
@@ -278,8 +288,13 @@ func (e *Events) takeSandbox(name string, c change) {
 	e.sandboxes[name] = s
 	if before == nil {
 		e.Say("      Sandbox %s is there", name)
-		e.checkSandbox(s)
+		e.checkSandbox(s, c.revision)
+	} else if claimOf(before) != claimOf(s) {
+		e.Say("      Sandbox %s goes from claim %q to %q", name, claimOf(before).Name, claimOf(s).Name)
+		e.bind(before, nil)
+		e.checkHandover(before, s, c.revision)
 	}
+	e.checkContainer(s)
 	e.bind(s, s)
 }
 

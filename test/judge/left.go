@@ -25,7 +25,7 @@ func (e *Events) Left(ctx context.Context, kube kubernetes.Interface) ([]string,
 	var left []string
 	for name, s := range e.Sandboxes() {
 		present.Insert(s.UID)
-		if !live.Has(claimOf(s).UID) {
+		if !live.Has(claimOf(s).UID) && !e.mayStayFree(s) {
 			left = append(left, "Sandbox "+name)
 		}
 	}

@@ -21,6 +21,9 @@ func (e *Events) checkState(before, now *Claim) {
 		return
 	}
 	was, is := before.Status, now.Status
+	tookFree := e.Reuse && was.Phase == "" && is.Phase == v1alpha1.PhaseBound
+	// With reuse, the successor of a lost Sandbox has another name, and is bound before the claim names it.
+	namesLost := e.Reuse && was.SandboxName == is.SandboxName && e.sandboxes[is.SandboxName] == nil
 	switch {
 	case before.UID != now.UID:
 		e.Break(Doubled, now.Name, "claim %s became another without going", now.Name)
@@ -32,11 +35,11 @@ func (e *Events) checkState(before, now *Claim) {
 		e.Break(Wrong, now.Name, "claim %s was first Bound twice: %s", now.Name, now)
 	case is.Phase == v1alpha1.PhaseBound && !now.Admitted():
 		e.Break(Wrong, now.Name, "claim %s is Bound to no Sandbox", now.Name)
-	case now.Admitted() && now.BoundTo != nil && is.SandboxName != now.BoundTo.Name:
+	case now.Admitted() && now.BoundTo != nil && is.SandboxName != now.BoundTo.Name && !namesLost:
 		e.Break(Wrong, now.Name, "claim %s names Sandbox %s and has %s", now.Name, is.SandboxName, now.BoundTo.Name)
 	case was.Phase != is.Phase && is.Phase == v1alpha1.PhaseQueued && now.BoundTo != nil:
 		e.Break(Wrong, now.Name, "claim %s waits for a place and has one: %s", now.Name, now)
-	case !slices.Contains(steps[was.Phase], is.Phase):
+	case !slices.Contains(steps[was.Phase], is.Phase) && !tookFree:
 		e.Break(Wrong, now.Name, "claim %s stepped from %q to %q", now.Name, was.Phase, is.Phase)
 	case is.Phase != "" && is.LastUsedAt == nil:
 		e.Break(Wrong, now.Name, "claim %s has a phase and was never used", now.Name)
@@ -61,7 +64,8 @@ var steps = map[v1alpha1.Phase][]v1alpha1.Phase{
 // checkNew: one handle has one claim of acquire's, and acquire creates none for which its session has no room; a claim begins with
 // its place in the queue and nothing else.
 func (e *Events) checkNew(now *Claim) {
-	if now.Status.Phase != "" || now.Admitted() || now.Status.QueuedAt == nil {
+	tookFree := e.Reuse && now.Status.Phase == v1alpha1.PhaseBound
+	if !tookFree && (now.Status.Phase != "" || now.Admitted()) || now.Status.QueuedAt == nil {
 		e.Break(Wrong, now.Name, "claim %s began with a status: %s", now.Name, now)
 	}
 	instances := 1
@@ -85,7 +89,7 @@ func (e *Events) checkNew(now *Claim) {
 }
 
 // checkSandbox: a claim has one Sandbox, a runtime and a session have no more than they may, and the oldest claim gets a place first.
-func (e *Events) checkSandbox(now *v1alpha1.Sandbox) {
+func (e *Events) checkSandbox(now *v1alpha1.Sandbox, revision int64) {
 	claim := e.all[claimOf(now).UID]
 	if claim == nil {
 		e.Break(Wrong, now.Name, "Sandbox %s was created for no claim that there ever was", now.Name)
@@ -96,7 +100,9 @@ func (e *Events) checkSandbox(now *v1alpha1.Sandbox) {
 	}
 	held := 0
 	for _, s := range e.sandboxes {
-		if s.RuntimeName() == now.RuntimeName() {
+		// A handover adds no pod, so it need not wait for the removal of surplus ones.
+		surplus := now.Spec.Reuses > 0 && (s.Spec.ClaimRef == nil || s.DeletionTimestamp != nil)
+		if s.RuntimeName() == now.RuntimeName() && !surplus {
 			held++
 		}
 		if s != now && claimOf(s).UID == claim.UID {
@@ -116,7 +122,7 @@ func (e *Events) checkSandbox(now *v1alpha1.Sandbox) {
 	} else if held+older > most {
 		e.Break(Wrong, claim.Name, "claim %s got Sandbox number %d of at most %d before %d that are older: %s", claim.Name, held, most, older, claim)
 	}
-	if !claim.Admitted() { // else it only gets another, for which its session's limits do not count
+	if !claim.Admitted() || claim.created == revision { // a session's limits do not apply to a replacement
 		e.checkSession(claim)
 	}
 }

@@ -148,6 +148,7 @@ func (w *world) acquireAndWait(rt *rapid.T) {
 
 func (w *world) acquire(ctx context.Context, one *call) {
 	body := framework.MakeAcquire(one.key.Runtime, one.key.Session, one.key.Handle)
+	body.Spec.Settings = w.settingsOf(one.key)
 	body.Spec.WaitSeconds, body.Spec.MustExist = ptr.To(int32(one.wait/time.Second)), one.must
 	answer, err := w.agents[one.server][one.key.Runtime].SandboxV1alpha1().SandboxClaims(w.namespace).
 		Acquire(ctx, v1alpha1.AnyClaim, body, metav1.CreateOptions{})
@@ -242,9 +243,13 @@ func (w *world) about(one *call) []*seen {
 }
 
 func (w *world) delete(rt *rapid.T) func() {
-	s := w.claim(rt)
-	one := &call{verb: remove, key: s.Key(), name: s.Name, uid: s.UID, server: w.server(rt)}
+	s, server := w.claim(rt), w.server(rt)
 	how := rapid.SampledFrom([]metav1.DeletionPropagation{metav1.DeletePropagationBackground, metav1.DeletePropagationForeground}).Draw(rt, "propagation")
+	return w.deleteOne(s, server, how)
+}
+
+func (w *world) deleteOne(s *seen, server int, how metav1.DeletionPropagation) func() {
+	one := &call{verb: remove, key: s.Key(), name: s.Name, uid: s.UID, server: server}
 	return func() {
 		err := w.admin[one.server].SandboxV1alpha1().SandboxClaims(w.namespace).
 			Delete(w.begin(one), s.Name, metav1.DeleteOptions{Preconditions: &metav1.Preconditions{UID: ptr.To(s.UID)}, PropagationPolicy: &how})

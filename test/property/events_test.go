@@ -30,7 +30,7 @@ type events struct {
 func newEvents(ctx context.Context, m *model, etcd *clientv3.Client, prefix, namespace string) (*events, error) {
 	e := &events{model: m}
 	e.Events = judge.New(judge.Options{
-		Etcd: etcd, Prefix: prefix, Namespace: namespace, Clock: m.clock, Limits: m.limits, Say: m.say,
+		Etcd: etcd, Prefix: prefix, Namespace: namespace, Clock: m.clock, Limits: m.limits, Say: m.say, Reuse: m.reuse,
 		Hopeless: func(s *seen) bool { return s.Spec.ClassRef.Name == missingClass },
 		Changed:  e.checkChanged, Gone: e.checkGone, Moved: e.checkCalls,
 	})

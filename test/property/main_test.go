@@ -13,8 +13,11 @@ import (
 	"os"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+	"k8s.io/component-base/metrics/testutil"
 	"pgregory.net/rapid"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/metrics"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
@@ -34,7 +37,19 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run()) // the command line's flags are read here, and go before
 }
 
-func TestClaimsKeepTheirPromises(t *testing.T) {
+func TestClaimsKeepTheirPromises(t *testing.T) { checkWorlds(t, false) }
+
+// Fake nodes restart no container, so these worlds have real pods.
+func TestClaimsKeepTheirPromises_InReusedPods(t *testing.T) {
+	require.NoError(t, framework.Get(t).LoadNamedImages(t.Context()))
+	checkWorlds(t, true)
+	cleaned, err := testutil.GetCounterMetricValue(metrics.CleanedPods)
+	require.NoError(t, err)
+	require.Positive(t, cleaned)
+	t.Logf("pods were cleaned %v times", cleaned)
+}
+
+func checkWorlds(t *testing.T, reuse bool) {
 	cluster := framework.Get(t)
 	clock := newPassingClock(t)
 	servers := startServers(t, cluster, clock)
@@ -44,12 +59,18 @@ func TestClaimsKeepTheirPromises(t *testing.T) {
 		if failed {
 			rt.Fatal("it failed already: its history stands above")
 		}
-		w := newWorld(t, cluster, servers, clock, rt)
+		w := newWorld(t, cluster, servers, clock, rt, reuse)
 		defer func() {
 			failed = rt.Failed() || w.events.firstFault() != ""
 			w.end(failed)
 		}()
-		rt.Repeat(w.actions())
+		actions := w.actions()
+		if reuse {
+			w.resetClock(rt)
+			actions["end a task"] = w.endTask
+			actions["end a task, too"] = w.endTask
+		}
+		rt.Repeat(actions)
 		w.settle(rt, "at the end")
 	})
 }

@@ -13,6 +13,7 @@ const floor = 10 * time.Minute
 
 // model is what the test knows of what it did itself: what its runtimes allow, and what was called.
 type model struct {
+	reuse    bool
 	clock    passingClock
 	runtimes map[string]*allowed
 	calls    *calls

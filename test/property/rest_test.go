@@ -146,7 +146,7 @@ func (w *world) leaseEnds(s *seen) time.Time {
 func (w *world) admissible(claims map[string]*seen, runtime string) *seen {
 	free := w.runtimes[runtime].concurrent.current()
 	for _, s := range w.events.Sandboxes() {
-		if s.RuntimeName() == runtime {
+		if s.RuntimeName() == runtime && (s.Spec.ClaimRef != nil || s.DeletionTimestamp != nil) { // a free one gives way
 			free--
 		}
 	}

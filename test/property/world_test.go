@@ -21,7 +21,7 @@ import (
 
 const (
 	registryName = "tools"
-	// usualClass runs on fake nodes, stuckClass on none, and missingClass does not exist.
+	// usualClass runs on some nodes, stuckClass on none, and missingClass does not exist.
 	usualClass, stuckClass, missingClass = "usual", "stuck", "missing"
 )
 
@@ -55,10 +55,12 @@ type world struct {
 	byHand  int
 }
 
-func newWorld(t *testing.T, cluster *framework.Cluster, servers *framework.Servers, clock passingClock, rt *rapid.T) *world {
+func newWorld(t *testing.T, cluster *framework.Cluster, servers *framework.Servers, clock passingClock, rt *rapid.T,
+	reuse bool) *world {
 	t.Helper()
 	w := &world{Cluster: cluster, t: t, servers: servers, namespace: cluster.Namespace(t),
 		model: &model{clock: clock, runtimes: map[string]*allowed{}, calls: newCalls(), journal: &judge.Journal{}}}
+	w.reuse = reuse
 	w.ctx, w.cancel = context.WithCancel(context.Background())
 	w.makeClasses(rapid.Bool().Draw(rt, "gatewayOnly"))
 	for i := range rapid.IntRange(1, 2).Draw(rt, "runtimes") {
@@ -83,6 +85,10 @@ func (w *world) makeClasses(gatewayOnly bool) {
 	usual := framework.MakeClass(usualClass).OnFakeNodes().With(func(spec *v1alpha1.SandboxClassSpec) {
 		spec.GatewayOnly = gatewayOnly
 	})
+	if w.reuse {
+		usual = framework.MakeClass(usualClass).OnRealNodes().With(framework.WithToolServer).With(framework.Reuse).
+			With(framework.WithNamedImages)
+	}
 	stuck := framework.MakeClass(stuckClass).With(func(spec *v1alpha1.SandboxClassSpec) {
 		spec.NodeSelector = map[string]string{"no": "node"}
 	})

@@ -19,6 +19,7 @@ func TestReuse_TheNextClaim_IsAsIsolatedAsTheFirst(t *testing.T) {
 	w := newWorld(t, map[string]change{reused: func(s *v1alpha1.SandboxClassSpec) {
 		withToolServer(s)
 		framework.Reuse(s)
+		framework.AsRoot(s)
 	}})
 	neighbour, first := w.bound(plain, "neighbour"), w.bound(reused, "first")
 	idOf := func(s *sandbox) string {
@@ -33,8 +34,13 @@ func TestReuse_TheNextClaim_IsAsIsolatedAsTheFirst(t *testing.T) {
 	_, err := w.Kubectl(t.Context(), "wait", "sbx", first.claim.Status.SandboxName, "--namespace", w.namespace,
 		"--for=jsonpath={.spec.reuses}=1")
 	require.NoError(t, err)
+	// The second claim gets the same program under another name, so the pod has to change its image.
+	_, err = w.Kubectl(t.Context(), "patch", "clustersandboxclass", reused+"-"+w.namespace, "--type=merge",
+		`--patch={"spec": {"image": "`+registryImage(otherPort)+`"}}`)
+	require.NoError(t, err)
 	second := w.bound(reused, "second")
 	require.Equal(t, first.pod.UID, second.pod.UID)
+	require.Equal(t, registryImage(otherPort), second.pod.Spec.Containers[0].Image)
 
 	call := func(id string) error {
 		_, err := dialing(poduse.Presenting((&net.Dialer{}).DialContext)).Call(poduse.WithID(t.Context(), id),

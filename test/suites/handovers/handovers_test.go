@@ -87,7 +87,7 @@ func TestHandovers_WithStaleCallersAndKilledLeaders_KeepClaimsApart(t *testing.T
 
 func newWorld(t *testing.T, c *framework.Cluster) *world {
 	ctx := t.Context()
-	require.NoError(t, c.LoadToolImages(ctx))
+	require.NoError(t, c.LoadNamedImages(ctx))
 	gateway, stop, err := c.StartGateway(ctx)
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, stop()) })
@@ -96,7 +96,8 @@ func newWorld(t *testing.T, c *framework.Cluster) *world {
 	for _, replica := range gateway.Replicas {
 		w.gateways = append(w.gateways, "http://"+replica.Status.PodIP+":8080")
 	}
-	class := framework.MakeClass("tools").OnRealNodes().With(framework.WithToolServer).With(framework.Reuse)
+	class := framework.MakeClass("tools").OnRealNodes().With(framework.WithToolServer).With(framework.Reuse).
+		With(framework.WithNamedImages)
 	c.Create(t, class.In(w.namespace))
 	registry := framework.MakeToolRegistry("tools", w.namespace).SandboxOf("shell", v1alpha1.SandboxClassKind, "tools")
 	c.AgentWith(t, runtimeName, registry)
@@ -134,8 +135,9 @@ func (w *world) runTask(ctx context.Context) {
 	own.session = fmt.Sprint("task-", own.number)
 	url := w.url(w.gateways[own.number%2], own)
 	claims := w.Sandbox.SandboxV1alpha1().SandboxClaims(w.namespace)
+	image := framework.NamedImages[rand.IntN(len(framework.NamedImages))]
 	w.persist(ctx, func() (err error) {
-		if own.streams, err = w.caller.Streams(ctx, url); err != nil {
+		if own.streams, err = w.caller.StreamsIn(ctx, url, image); err != nil {
 			return err
 		}
 		found, err := claims.List(ctx, metav1.ListOptions{FieldSelector: "spec.sessionID=" + own.session})
@@ -171,7 +173,8 @@ func (w *world) runTask(ctx context.Context) {
 			w.callEnded(ctx, gateway, earlier.(*task), earlier.(*task).number)
 		}
 	}
-	run("cat /tmp/owner /dev/shm/owner")
+	run("cat /tmp/owner /dev/shm/owner; echo $IMAGE")
+	assert.Contains(w.t, said, image)
 	w.persist(ctx, func() error { // past the gateways, so that they do not learn of it
 		return client.IgnoreNotFound(claims.Delete(ctx, own.claim.Name, metav1.DeleteOptions{}))
 	})

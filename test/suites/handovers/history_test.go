@@ -80,6 +80,7 @@ const (
 	resized    = "the pod is resized"
 	replaced   = "the container is replaced"
 	assigned   = "the next claim waits for the cleaning"
+	changing   = "the pod has got another image"
 	cleaned    = "the pod is clean"
 )
 
@@ -98,6 +99,8 @@ func (h *history) steps() sets.Set[string] {
 			steps.Insert(claimEnded)
 		case !s.Unclean():
 			steps.Insert(cleaned)
+		case c.Image != s.Status.Use.Image:
+			steps.Insert(changing)
 		case c.Requested == s.Status.Use.MemoryRequest:
 			steps.Insert(freed)
 		case c.ID == s.Status.Use.ContainerID:
@@ -113,7 +116,7 @@ func (h *history) steps() sets.Set[string] {
 }
 
 func (h *history) killLeaderAtEachStep(ctx context.Context, leader *framework.Server) {
-	for _, step := range []string{claimEnded, freed, resized, replaced, assigned, cleaned} {
+	for _, step := range []string{claimEnded, freed, resized, replaced, assigned, changing, cleaned} {
 		due := h.handovers.Load() + 2*pods
 		caught := func(context.Context) (bool, error) { return h.handovers.Load() >= due && h.steps().Has(step), nil }
 		err := wait.PollUntilContextTimeout(ctx, time.Millisecond, framework.PodTimeout, true, caught)

@@ -53,12 +53,17 @@ func cleansUpAfterFullRoot(e actor.Evaluator) {
 	e.PatchesClass(withScratch)
 	leavesNothing(e, "/scratch /memory /tmp /dev/shm", func(claim string) {
 		e.RunsIn(claim, "touch /.omnia/trust/mark || true") // only a pod with an image volume has it
-		e.Does(`kubectl sandbox cp -n $NS "$TESTDATA/impostor.py" $1:/impostor.py`, claim)
-		e.RunsIn(claim, "setsid python3 /impostor.py </dev/null >/dev/null 2>&1 &")
-		pod := e.PodOfClaim(claim)
-		disablesToolServer(e, pod)
-		e.Sees("{}", "curl -sS --noproxy '*' --max-time 5 http://$1:7083/healthz", pod.Status.PodIP)
+		startsImpostor(e, claim)
 	})
+}
+
+// startsImpostor puts a claim's own program on the tool server's port.
+func startsImpostor(e actor.Evaluator, claim string) {
+	e.Does(`kubectl sandbox cp -n $NS "$TESTDATA/impostor.py" $1:/impostor.py`, claim)
+	e.RunsIn(claim, "setsid python3 /impostor.py </dev/null >/dev/null 2>&1 &")
+	pod := e.PodOfClaim(claim)
+	disablesToolServer(e, pod)
+	e.Sees("{}", "curl -sS --noproxy '*' --max-time 5 http://$1:7083/healthz", pod.Status.PodIP)
 }
 
 // disablesToolServer does from the node what a task could do with ptrace where the kernel allows it: the first process

@@ -29,10 +29,13 @@ func TestReuse(t *testing.T) {
 			"a plain user leaves nothing":    cleansUpAfterAUser,
 			"what cannot be cleaned":         discardsWhatItCannotClean,
 			"every kind of claim in turn":    servesEveryKindOfClaim,
+			"other images":                   changesImages,
+			"another image's view":           looksLikeANewPodOfTheImage,
+			"images that need a new pod":     leavesOddImagesToNewPods,
 			"the plugin":                     confinesThePlugin,
 			"Connections":                    reachesNoHostWhileFree,
 			"a cluster that refuses resizes": fallsBackToNewPods,
-			"the server's own rights":        resizesNothingElse,
+			"the server's own rights":        changesNothingElse,
 			"an open network":                servesNothingWithoutIsolation,
 		})
 	})
@@ -128,11 +131,13 @@ func fallsBackToNewPods(e actor.Evaluator) {
 	e.Does(endClaims + "; kubectl wait sbp -n $NS --all --for=condition=ReuseUnavailable --timeout=2m")
 }
 
-func resizesNothingElse(e actor.Evaluator) {
-	initsBusybox(e, "")
+func changesNothingElse(e actor.Evaluator) {
+	initsBusybox(e, "--root")
 	reusable := e.PodOfClaim(e.Keeps())
 	e.PatchesClass("spec: {reuse: false}")
 	ordinary := e.PodOfClaim(e.Keeps())
+	e.PatchesClass("spec: {reuse: true, user: null}")
+	withoutRoot := e.PodOfClaim(e.Keeps())
 	foreign := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: e.NS, Name: "foreign"}, Spec: *reusable.Spec.DeepCopy()}
 	foreign.Spec.NodeName = ""
 	foreign.Spec.NodeSelector = map[string]string{"no": "node"}
@@ -141,13 +146,22 @@ func resizesNothingElse(e actor.Evaluator) {
 	config, err := e.AsServiceAccount(e.T.Context(), framework.SystemNamespace, framework.ServerName)
 	require.NoError(e.T, err)
 	server := kubernetes.NewForConfigOrDie(config)
-	resizes := func(pod *corev1.Pod, resources string) error {
-		patch := `{"spec": {"containers": [{"name": "sandbox", "resources": ` + resources + `}]}}`
+	patches := func(pod *corev1.Pod, spec string, subresource ...string) error {
 		_, err := server.CoreV1().Pods(e.NS).Patch(e.T.Context(), pod.Name, types.StrategicMergePatchType,
-			[]byte(patch), metav1.PatchOptions{DryRun: []string{metav1.DryRunAll}}, "resize")
+			[]byte(`{"spec": `+spec+`}`), metav1.PatchOptions{DryRun: []string{metav1.DryRunAll}}, subresource...)
 		return err
 	}
-	const lower, refusal = `{"requests": {"memory": "63Mi"}}`, "only by lowering its memory request"
+	const image, immutable = `{"containers": [{"name": "sandbox", "image": "other"}]}`, "may not be changed"
+	require.NoError(e.T, patches(reusable, image))
+	assert.ErrorContains(e.T, patches(foreign, image), "this is no sandbox's object")
+	assert.ErrorContains(e.T, patches(ordinary, image), immutable)
+	assert.ErrorContains(e.T, patches(withoutRoot, image), immutable)
+	assert.ErrorContains(e.T, patches(reusable, `{"activeDeadlineSeconds": 60}`), immutable)
+
+	resizes := func(pod *corev1.Pod, resources string) error {
+		return patches(pod, `{"containers": [{"name": "sandbox", "resources": `+resources+`}]}`, "resize")
+	}
+	const lower, refusal = `{"requests": {"memory": "63Mi"}}`, "only by lowering its requests"
 	require.NoError(e.T, resizes(reusable, lower))
 	assert.ErrorContains(e.T, resizes(foreign, lower), "this is no sandbox's object")
 	assert.ErrorContains(e.T, resizes(ordinary, lower), refusal)
@@ -165,17 +179,18 @@ func sharesAFullNode(e actor.Evaluator) {
 	node, err := e.Kube.CoreV1().Nodes().Get(e.T.Context(), e.Info.NodeName, metav1.GetOptions{})
 	require.NoError(e.T, err)
 	size := node.Status.Allocatable.Memory().Value() >> 20 * 6 / 10
-	const run = "kubectl sandbox run -n $NS --keep --cpu 200m --memory $1Mi -- hostname 2>/dev/null"
-	first := e.Does(run, fmt.Sprint(size))
-	takesOver := func(size int64) string {
+	const run = "kubectl sandbox run -n $NS --keep --cpu 200m --memory $1Mi $2 -- hostname 2>/dev/null"
+	first := e.Does(run, fmt.Sprint(size), "")
+	takesOver := func(size int64, flags string) string {
 		holder := e.Does("kubectl get sbclaim -n $NS -o name")
-		waiting := faults.Starts(e.Person, run, fmt.Sprint(size))
+		waiting := faults.Starts(e.Person, run, fmt.Sprint(size), flags)
 		e.Sees("Unschedulable", "kubectl get sbclaim -n $NS")
 		e.Does("kubectl delete -n $NS $1", holder)
 		return waiting.Succeeds()
 	}
-	assert.Equal(e.T, first, takesOver(size))
-	assert.NotEqual(e.T, first, takesOver(size+1))
+	assert.Equal(e.T, first, takesOver(size, ""))
+	assert.Equal(e.T, first, takesOver(size, "--image "+framework.AppImage))
+	assert.NotEqual(e.T, first, takesOver(size+1, ""))
 	e.Does(actor.DeleteClaims)
 	assert.Empty(e.T, e.Does("kubectl get pods -n $NS -o name"))
 }

@@ -6,9 +6,9 @@ from pathlib import Path
 
 from losses import after_loss, restart_container
 from omnia_sandboxes import Sandbox
-from support import DEBIAN, RUNTIME, await_suspension, kubectl, output_of, pod_of
+from support import APP, RUNTIME, await_suspension, kubectl, output_of, pod_of
 
-READ = "echo $(cat /built /saved /scratch/file 2>/dev/null) $OF_TEMPLATE $OF_CLAIM"
+READ = "echo $(cat /built /saved /scratch/file 2>/dev/null) $OF_TEMPLATE $OF_CLAIM $APP_MODE"
 
 
 class TurnsTest(unittest.TestCase):
@@ -35,11 +35,11 @@ class TurnsTest(unittest.TestCase):
         suspended.suspend()
         await_suspension(suspended)
         with tempfile.TemporaryDirectory() as folder:
-            Path(folder, "Dockerfile").write_text(f"FROM {DEBIAN}\nENV OF_TEMPLATE=env\nRUN echo built >/built\n")
+            Path(folder, "Dockerfile").write_text(f"FROM {APP}\nENV OF_TEMPLATE=env\nRUN echo built >/built\n")
             Sandbox.build(RUNTIME, folder, "app")
 
-        self.serves(self.create(snapshot="app"), "built env", "built kept env")
         self.serves(self.create(), "", "kept")
+        self.serves(self.create(snapshot="app"), "built env test", "built kept env test")
         self.serves(self.create(envs={"OF_CLAIM": "secret"}), "secret", "kept secret")
 
         name = min(self.pods).rpartition("-")[0]

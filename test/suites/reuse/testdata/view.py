@@ -14,6 +14,8 @@ IMAGE = os.stat("/").st_dev
 
 
 def details(path, info):
+    if path == "/dev/null":  # It is the node's, and crun gives it to the root of the last container to start.
+        return
     yield from (stat.filemode(info.st_mode), info.st_uid, info.st_gid)
     yield "recent" if time.time() - info.st_mtime < 86400 else "old"
     yield sorted(os.listxattr(path, follow_symlinks=False))
