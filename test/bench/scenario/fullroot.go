@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/hack/image"
@@ -35,7 +34,7 @@ var imageFlags = []string{"--image=" + ownImage, "--images=" + taskImages}
 func newImage(turn int) string { return numbered(taskImages+":new", turn) }
 
 // loadTaskImages gives all names the same content, so that their times differ only by what the server does.
-func (n installed) loadTaskImages(ctx context.Context) error {
+func (n installed) loadTaskImages(ctx context.Context, turns int) error {
 	busybox, err := n.DebianProgram(ctx, "busybox-static", "busybox")
 	if err != nil {
 		return err
@@ -44,7 +43,7 @@ func (n installed) loadTaskImages(ctx context.Context) error {
 		Reference: ownImage, Aliases: []string{requestedImage}, Binary: busybox,
 		Env: []string{"PATH=/bin"}, Links: map[string]string{"/bin/sh": "/busybox"},
 	}
-	for turn := range imageWarmUp + n.turns(imageTurns) {
+	for turn := range turns {
 		spec.Aliases = append(spec.Aliases, newImage(turn))
 	}
 	return n.LoadImage(ctx, filepath.Join(n.Info.Dir, "images", "task.tar"), spec)
@@ -52,7 +51,7 @@ func (n installed) loadTaskImages(ctx context.Context) error {
 
 // withFullRoot adds a runtime with a full-root class that allows the task images, and returns its caller.
 func (n installed) withFullRoot(ctx context.Context) (runtimeCaller, error) {
-	if err := n.loadTaskImages(ctx); err != nil {
+	if err := n.loadTaskImages(ctx, imageWarmUp+n.turns(imageTurns)); err != nil {
 		return runtimeCaller{}, err
 	}
 	return n.withMachines(ctx, fullRootRuntime, imageFlags...)
@@ -80,23 +79,7 @@ type runtimeCaller struct {
 
 // acquire returns the sandbox of a session. An empty image means the class's own.
 func (r runtimeCaller) acquire(ctx context.Context, session, image string) (framework.Streams, error) {
-	body := `{"issueToken": true}`
-	if image != "" {
-		body = fmt.Sprintf(`{"issueToken": true, "settings": {"image": %q}}`, image)
-	}
-	var answer struct {
-		Token    string
-		Settings struct{ Image string }
-	}
-	url := r.in.url(r.runtime, session, initSandbox)
-	if err := r.caller.API(ctx, url, "acquire", body, &answer); err != nil {
-		return framework.Streams{}, err
-	}
-	if answer.Settings.Image != image {
-		return framework.Streams{}, fmt.Errorf("the sandbox has the image %q and not %q", answer.Settings.Image, image)
-	}
-	base, _, _ := strings.Cut(url, "/mcp/")
-	return framework.Streams{Client: r.caller.Client, Base: base, Token: answer.Token}, nil
+	return r.caller.StreamsIn(ctx, r.in.url(r.runtime, session, initSandbox), image)
 }
 
 // firstCommand returns a measurement of an acquire and a command, in the image of each turn.

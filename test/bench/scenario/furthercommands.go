@@ -105,7 +105,7 @@ func (n installed) serial(ctx context.Context, from framework.Network) ([]report
 
 // atOnce has every conversation call its own sandbox without a pause. One call that fails ends it.
 func (n installed) atOnce(ctx context.Context, from framework.Network) ([]report.Row, error) {
-	if err := n.makeRoom(ctx); err != nil {
+	if err := n.makeRoom(ctx, n.runtime, "2m"); err != nil {
 		return nil, err
 	}
 	var commands, direct [conversations]func(context.Context) error
@@ -152,14 +152,11 @@ func (n installed) round(ctx context.Context, what string, calls []func(context.
 }
 
 // makeRoom lets the runtime and the node hold a sandbox for each conversation.
-func (n installed) makeRoom(ctx context.Context) error {
-	class, err := n.initClass(ctx)
-	if err != nil {
-		return err
-	}
+func (n installed) makeRoom(ctx context.Context, runtime, cpu string) error {
+	class := framework.MakeClass(runtime + "-" + initSandbox).In(n.namespace)
 	patch := func(object client.Object, text string) error {
 		return n.Client.Patch(ctx, object, client.RawPatch(types.MergePatchType, []byte(text)))
 	}
-	return errors.Join(patch(class, `{"spec":{"resources":{"requests":{"cpu":"2m"}}}}`),
-		patch(framework.MakeRuntime(n.runtime, n.namespace).Obj(), `{"spec":{"sandbox":{"maxConcurrent":1000}}}`))
+	return errors.Join(patch(class, `{"spec":{"resources":{"requests":{"cpu":"`+cpu+`"}}}}`),
+		patch(framework.MakeRuntime(runtime, n.namespace).Obj(), `{"spec":{"sandbox":{"maxConcurrent":1000}}}`))
 }

@@ -38,7 +38,7 @@ func (n installed) tasks(ctx context.Context) (_ report.Section, err error) {
 			"NetworkPolicy, and runs the commands by client-go's exec. agent-sandbox has the same tool server, " +
 			"which is called directly, and no Service. A pool has 30 sandboxes, and is full before its burst. " +
 			"A burst lasts until its last pod has gone, and free pods are deleted after the last task."}
-	if err := n.makeRoom(ctx); err != nil {
+	if err := n.makeRoom(ctx, n.runtime, "2m"); err != nil {
 		return section, err
 	}
 	n.caller.Client = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: tasksAtOnce}}
@@ -59,26 +59,32 @@ func (n installed) tasks(ctx context.Context) (_ report.Section, err error) {
 		{name: thePeer + " with a pool", task: peer.task, pool: &peer.pool},
 	}
 	const reused, pooled, fresh, plain, theirs = 0, 1, 2, 3, 4
+	row, err := n.compareBursts(ctx, bursts)
+	if err != nil {
+		return section, err
+	}
+	section.Rows = []report.Row{
+		row(fresh, plain, 1.5), row(reused, fresh, 2.5), row(reused, plain, 2), row(pooled, theirs, 2),
+	}
+	return section, nil
+}
+
+// burstRow compares the rates of two bursts, given by their indexes.
+type burstRow func(of, floor int, atLeast float64) report.Row
+
+func (n installed) compareBursts(ctx context.Context, bursts []taskBurst) (burstRow, error) {
 	var paths []measure.Path
 	for i, burst := range bursts {
 		paths = append(paths, n.burstOfTasks(numbered("task", i), burst))
 	}
 	times, err := measure.InTurns(ctx, 0, n.turns(taskBursts), paths...)
-	if err != nil {
-		return section, err
-	}
-	row := func(of, floor int, target *report.Target) report.Row {
-		rate := func(i int) float64 { return tasksInBurst / times[i].At(0.5).Minutes() }
+	rate := func(i int) float64 { return tasksInBurst / times[i].At(0.5).Minutes() }
+	return func(of, floor int, atLeast float64) report.Row {
 		return report.Row{
 			What: "300 tasks, 30 at once, in " + bursts[of].name, Measure: "tasks a minute beside " + bursts[floor].name,
-			Value: rate(of), Floor: new(rate(floor)), FloorName: bursts[floor].name, Target: target,
+			Value: rate(of), Floor: new(rate(floor)), FloorName: bursts[floor].name, Target: report.AtLeast(atLeast),
 		}
-	}
-	section.Rows = []report.Row{
-		row(fresh, plain, nil), row(reused, fresh, report.AtLeast(2.5)), row(reused, plain, report.AtLeast(2)),
-		row(pooled, theirs, report.AtLeast(2)),
-	}
-	return section, nil
+	}, err
 }
 
 // taskBurst is one way to run tasks.
@@ -137,7 +143,7 @@ func (n installed) burstOfTasks(prefix string, burst taskBurst) measure.Path {
 
 func (n installed) sandboxTask(ctx context.Context, session string) error {
 	url := n.url(n.runtime, session, initSandbox)
-	sandbox, err := n.awaitSandbox(ctx, url)
+	sandbox, err := awaitSandbox(ctx, n.caller, url, "")
 	for i := 0; i < commandsOfTask && err == nil; i++ {
 		err = streamTrue(ctx, sandbox)
 	}
@@ -149,9 +155,9 @@ func (n installed) sandboxTask(ctx context.Context, session string) error {
 
 // awaitSandbox acquires a sandbox. Like the Python package, it calls again if a start on a busy node outlasts the
 // gateway's wait.
-func (n installed) awaitSandbox(ctx context.Context, url string) (framework.Streams, error) {
+func awaitSandbox(ctx context.Context, caller framework.ToolCaller, url, image string) (framework.Streams, error) {
 	for attempt := 1; ; attempt++ {
-		sandbox, err := n.caller.Streams(ctx, url)
+		sandbox, err := caller.StreamsIn(ctx, url, image)
 		if err == nil || attempt == acquireAttempts || !strings.HasPrefix(err.Error(), "503 ") {
 			return sandbox, err
 		}
