@@ -46,7 +46,7 @@ type Config struct {
 	Free           FreeSandboxes
 	Pools          PoolFinder
 	Pods           PodFinder
-	Sandboxes      SandboxFinder
+	Sandboxes      SandboxFinder // may read from a cache, unlike Workspaces.Sandboxes
 	Workspaces     Workspaces
 	Snapshots      *records.Snapshots
 	Builds         *records.Builds
@@ -101,12 +101,12 @@ func NewStorage(cfg Config) (*Storage, error) {
 }
 
 func withSubresources(store *claims.Store, cfg Config) *Storage {
+	sandboxes := claims.SandboxReader{Cached: cfg.Sandboxes, Stored: cfg.Workspaces.Sandboxes}
 	shared := claims.Shared{
-		Claims: store, Classes: cfg.Classes, Connections: cfg.Connections, Sandboxes: cfg.Sandboxes, Pods: cfg.Pods,
+		Claims: store, Classes: cfg.Classes, Connections: cfg.Connections, Sandboxes: sandboxes, Pods: cfg.Pods,
 		Keys: cfg.Keys, Workspaces: cfg.Workspaces, MaxKeep: cfg.MaxKeep,
 		Variables: claims.NewVariables(cfg.Keys, cfg.Pods, cfg.SendVariables),
-		Grants: &claims.Grants{Sandboxes: cfg.Sandboxes, Keys: cfg.Keys, Clock: cfg.Clock,
-			Previews: cfg.PreviewDomain},
+		Grants:    &claims.Grants{Sandboxes: sandboxes, Keys: cfg.Keys, Clock: cfg.Clock, Previews: cfg.PreviewDomain},
 	}
 	touch := claims.NewTouchREST(shared)
 	sync, propose := claims.NewSyncREST(shared)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
@@ -22,15 +21,13 @@ func (s *Storage) Find(ctx context.Context, name string) (*v1alpha1.Sandbox, err
 	return versioned(obj.(*sandbox.Sandbox)), nil
 }
 
-// FindCached is Find from this replica's cache, and from etcd only if the cache may lack the Sandbox or its image.
+// FindCached is Find from this replica's cache, and from etcd only if the cache does not have the Sandbox yet.
 func (s *Storage) FindCached(ctx context.Context, name string) (*v1alpha1.Sandbox, error) {
 	obj, err := s.Sandboxes.Get(ctx, name, &metav1.GetOptions{ResourceVersion: txn.FromCache})
-	if err == nil {
-		if box := versioned(obj.(*sandbox.Sandbox)); !reuse.AllowsOtherImages(box) {
-			return box, nil
-		}
+	if err != nil {
+		return s.Find(ctx, name)
 	}
-	return s.Find(ctx, name)
+	return versioned(obj.(*sandbox.Sandbox)), nil
 }
 
 // PodFinder returns a function that reads a Sandbox of the namespace of ctx, and its pod as the host cluster has it now.

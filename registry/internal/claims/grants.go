@@ -20,7 +20,7 @@ import (
 
 // Grants issues the tokens for one sandbox, and the links to its previews.
 type Grants struct {
-	Sandboxes SandboxFinder
+	Sandboxes SandboxReader
 	Keys      func() keys.Ring
 	Clock     clock.PassiveClock
 	Previews  preview.Domain
@@ -35,14 +35,15 @@ func (g *Grants) describe(ctx context.Context,
 	if claim.Status.SandboxName == "" {
 		return nil, nil, CheckBound(claim)
 	}
-	s, err := g.Sandboxes(ctx, claim.Status.SandboxName)
+	versioned := Versioned(claim)
+	s, err := g.Sandboxes.Of(ctx, versioned)
 	if err != nil {
 		return nil, nil, err
 	}
 	if s.Spec.Class.ToolServer == nil {
 		return nil, nil, NoToolServer(claim)
 	}
-	return infoOf(Versioned(claim), s), s, nil
+	return infoOf(versioned, s), s, nil
 }
 
 // AddToken describes a Bound claim in an acquire's answer, and adds its token if the caller has a credential to put

@@ -53,7 +53,7 @@ func (r *TouchREST) suspend(ctx context.Context, claim *sandbox.SandboxClaim, dr
 	if claim.Status.BoundAt == nil || claim.Status.SandboxName == "" {
 		return nil, refusal.New(v1alpha1.StatusReasonNotBound, claim.Name, "claim %s has no sandbox to suspend yet: acquire it and wait, or release it", claim.Name)
 	}
-	s, err := r.grants.Sandboxes(ctx, claim.Status.SandboxName)
+	s, err := r.grants.Sandboxes.Of(ctx, Versioned(claim))
 	if err != nil {
 		return nil, err
 	}

@@ -26,7 +26,7 @@ import (
 // SearchREST serves sandboxclaims/-/search, which lists a runtime's sandboxes for callers who may not list claims.
 type SearchREST struct {
 	claims    *Store
-	sandboxes SandboxFinder
+	sandboxes SandboxReader
 	classes   ClassFinder
 }
 
@@ -160,7 +160,7 @@ func (r *SearchREST) page(ctx context.Context, found []*v1alpha1.SandboxClaim,
 	for _, claim := range found {
 		var s *v1alpha1.Sandbox
 		if claim.Status.SandboxName != "" {
-			if s, err = r.sandboxes(ctx, claim.Status.SandboxName); err != nil && !apierrors.IsNotFound(err) {
+			if s, err = r.sandboxes.Of(ctx, claim); err != nil && !apierrors.IsNotFound(err) {
 				return out, err
 			}
 		}

@@ -34,7 +34,7 @@ type Shared struct {
 	Claims      *Store
 	Classes     ClassFinder
 	Connections ConnectionFinder
-	Sandboxes   SandboxFinder
+	Sandboxes   SandboxReader
 	Pods        PodFinder
 	Keys        func() keys.Ring
 	Workspaces  Workspaces
@@ -60,9 +60,6 @@ type ClassFinder func(ctx context.Context, namespace string, ref v1alpha1.ClassR
 
 // ConnectionFinder reads a Connection of the namespace of ctx, as a ClassFinder reads a class.
 type ConnectionFinder func(ctx context.Context, name, version string) (*v1alpha1.Connection, []txn.Condition, error)
-
-// SandboxFinder reads a Sandbox of the namespace of ctx. Only its class has to be up to date.
-type SandboxFinder func(ctx context.Context, name string) (*v1alpha1.Sandbox, error)
 
 // PodFinder reads a Sandbox of the namespace of ctx, and the pod that its status names.
 type PodFinder func(ctx context.Context, sandbox string) (*v1alpha1.Sandbox, *corev1.Pod, error)

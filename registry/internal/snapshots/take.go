@@ -26,7 +26,7 @@ import (
 // TakeREST serves sandboxclaims/{name}/snapshot.
 type TakeREST struct {
 	actions
-	sandboxes claims.SandboxFinder
+	sandboxes claims.SandboxReader
 }
 
 func NewTakeREST(shared claims.Shared, store *Snapshots) *TakeREST {
@@ -87,14 +87,14 @@ func (r *TakeREST) start(ctx context.Context, claim *sandbox.SandboxClaim, owner
 	if claim.Status.SandboxName == "" {
 		return nil, claims.CheckBound(claim)
 	}
-	s, err := r.sandboxes(ctx, claim.Status.SandboxName)
+	versioned := claims.Versioned(claim)
+	s, err := r.sandboxes.Of(ctx, versioned)
 	if err != nil {
 		return nil, err
 	}
 	if why := lifecycle.SnapshotRefusal(&s.Spec); why != "" {
 		return nil, refusal.New(v1alpha1.StatusReasonSnapshotsUnavailable, claim.Name, "%s", why)
 	}
-	versioned := claims.Versioned(claim)
 	snapshot := lifecycle.NewSnapshot(versioned, s, asked, r.claims.Clock.Now())
 	if lifecycle.Asleep(versioned) && claims.Usable(claim) == nil && versioned.Snapshot() != nil {
 		snapshot.Spec.CopyOf = versioned.Snapshot()
