@@ -100,3 +100,11 @@ func TestCheckImageChange_WithAWebhook(t *testing.T) {
 	assert.NotNil(t, CheckImageChange(pod("a", "mirror/a"), pod("b", "b")))
 	assert.NotNil(t, CheckImageChange(pod("a", "a"), pod("b", "a")))
 }
+
+func TestCheckResize_WithAWebhookThatRestoresARequest_DiscardsThePod(t *testing.T) {
+	for name, resize := range map[string]change{"memory": resized, "CPU": lowered} {
+		asked := wantsB(resize).Pod
+		assert.Nil(t, CheckResize(asked, asked), name)
+		assert.NotNil(t, CheckResize(asked, wantsB().Pod), name)
+	}
+}

@@ -64,6 +64,15 @@ func LowerRequest(pod *corev1.Pod, s *v1alpha1.Sandbox) {
 	setMemoryRequest(pod, s.Status.Use.MemoryRequest-1)
 }
 
+// CheckResize compares the result of LowerRequest with what the cluster has made of it.
+func CheckResize(asked, admitted *corev1.Pod) *Discard {
+	want, got := ContainerOf(asked), ContainerOf(admitted)
+	if got.Requested != want.Requested || got.RequestedCPU != want.RequestedCPU {
+		return discard(NotRestarted, "a webhook has changed its resize")
+	}
+	return nil
+}
+
 // setMemoryRequest changes the request of a pod's first container.
 func setMemoryRequest(pod *corev1.Pod, bytes int64) {
 	resources := &pod.Spec.Containers[0].Resources

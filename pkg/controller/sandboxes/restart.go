@@ -69,7 +69,7 @@ func (r *Reconciler) resize(ctx context.Context, s *v1alpha1.Sandbox, pod *corev
 	before, resized := pod.DeepCopy(), pod.DeepCopy()
 	before.UID = "" // so the patch names it. The resourceVersion would conflict with the kubelet's updates
 	reuse.LowerRequest(resized, s)
-	asked := reuse.ContainerOf(resized).Requested
+	asked := resized.DeepCopy()
 	switch err := r.Host.SubResource("resize").Patch(ctx, resized, client.StrategicMergeFrom(before)); {
 	case apierrors.IsConflict(err):
 		return nil, errChanged
@@ -77,8 +77,6 @@ func (r *Reconciler) resize(ctx context.Context, s *v1alpha1.Sandbox, pod *corev
 		return &reuse.Discard{Reason: reuse.NotRestarted, Message: fmt.Sprint("its resize was refused: ", err)}, nil
 	case err != nil:
 		return &reuse.Discard{Reason: reuse.Unavailable, Message: fmt.Sprint("its resize failed: ", err)}, nil
-	case reuse.ContainerOf(resized).Requested != asked:
-		return &reuse.Discard{Reason: reuse.NotRestarted, Message: "a webhook has changed its resize"}, nil
 	}
-	return nil, nil
+	return reuse.CheckResize(asked, resized), nil
 }
