@@ -171,12 +171,14 @@ func (p Places) expectedBack(plan *PoolPlan, has []*v1alpha1.Sandbox) (count int
 			plan.recheckAfter(left)
 		}
 	}
-	for _, one := range slices.Concat(p.boundReusable(), p.Settled) {
-		left := shortTask
-		if one.Claim != nil && one.Claim.Status.BoundAt != nil {
-			left -= p.Now.Sub(one.Claim.Status.BoundAt.Time)
+	for _, pairs := range [][]Settled{p.boundReusable(), p.Settled} {
+		for _, one := range pairs {
+			left := shortTask
+			if one.Claim != nil && one.Claim.Status.BoundAt != nil {
+				left -= p.Now.Sub(one.Claim.Status.BoundAt.Time)
+			}
+			expect(one.Sandbox, left)
 		}
-		expect(one.Sandbox, left)
 	}
 	for _, s := range p.Sandboxes {
 		if IsFree(s) && !slices.Contains(has, s) { // it has another image, or this decision assigns it

@@ -24,7 +24,8 @@ type arrival struct {
 
 // count adds the runtime's claims, and returns how many arrived by sandbox. It also returns after how long the first of them no longer counts; zero if
 // there are none.
-func (a *arrivals) count(runtime types.NamespacedName, claims []*v1alpha1.SandboxClaim, now time.Time) (map[string]int, time.Duration) {
+func (a *arrivals) count(runtime types.NamespacedName, places *lifecycle.Places,
+	now time.Time) (map[string]int, time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.ofRuntime == nil {
@@ -35,10 +36,16 @@ func (a *arrivals) count(runtime types.NamespacedName, claims []*v1alpha1.Sandbo
 		recent = map[types.UID]arrival{}
 		a.ofRuntime[runtime] = recent
 	}
-	for _, claim := range claims {
+	add := func(claim *v1alpha1.SandboxClaim) {
 		if claim.Status.QueuedAt != nil && now.Sub(claim.Status.QueuedAt.Time) < lifecycle.PoolWindow {
 			recent[claim.UID] = arrival{lifecycle.SandboxOf(claim.Spec.Handle), claim.Status.QueuedAt.Time}
 		}
+	}
+	for _, claim := range places.Claims {
+		add(claim)
+	}
+	for _, pair := range places.Settled {
+		add(pair.Claim)
 	}
 	counts, next := map[string]int{}, time.Duration(0)
 	for uid, one := range recent {

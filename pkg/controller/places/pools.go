@@ -45,11 +45,7 @@ func (r *Reconciler) pools(ctx context.Context, key types.NamespacedName, places
 	var counts map[string]int
 	var next time.Duration
 	if slices.ContainsFunc(items, followsDemand) {
-		claims := slices.Clone(places.Claims)
-		for _, pair := range places.Settled {
-			claims = append(claims, pair.Claim)
-		}
-		counts, next = r.arrivals.count(key, claims, r.Clock.Now())
+		counts, next = r.arrivals.count(key, places, r.Clock.Now())
 	}
 	out := make([]lifecycle.Pool, len(items))
 	for i, pool := range items {
