@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"sync/atomic"
 	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/test/measure"
@@ -36,31 +35,13 @@ func (n installed) tasksInImages(ctx context.Context) (report.Section, error) {
 	}
 	section.Rows = beside(changed, times[0], cold, times[1], targets{p50: report.AtMost(0.6)})
 	row, err := n.compareBursts(ctx, []taskBurst{
-		r.burstIn("reused pods of changing images", newImage),
-		r.burstIn("reused pods of one image", always(requestedImage)),
+		{name: "reused pods of changing images", task: r.tasksIn(newImage), reuse: true},
+		{name: "reused pods of one image", task: r.tasksIn(always(requestedImage)), reuse: true},
 	})
 	if err == nil {
 		section.Rows = append(section.Rows, row(0, 1, 0.7))
 	}
 	return section, err
-}
-
-func (r runtimeCaller) burstIn(name string, imageOf func(int) string) taskBurst {
-	var count atomic.Int64
-	return taskBurst{name: name, reuse: true, task: func(ctx context.Context, session string) error {
-		_, err := r.task(ctx, session, imageOf(int(count.Add(1))%tasksInBurst), commandsOfTask)
-		return err
-	}}
-}
-
-// task returns the time until its last command has answered.
-func (r runtimeCaller) task(ctx context.Context, session, image string, commands int) (time.Duration, error) {
-	url, began := r.in.url(r.runtime, session, initSandbox), time.Now()
-	sandbox, err := awaitSandbox(ctx, r.caller, url, image)
-	for i := 0; i < commands && err == nil; i++ {
-		_, err = sandbox.RunAs(ctx, "", "", "-c", "true")
-	}
-	return time.Since(began), errors.Join(err, r.caller.API(ctx, url, "end", "{}", &struct{}{}))
 }
 
 func (r runtimeCaller) firstInNewImage(name string, fromFreePod bool) measure.Path {

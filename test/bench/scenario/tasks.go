@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -51,10 +52,11 @@ func (n installed) tasks(ctx context.Context) (_ report.Section, err error) {
 		return section, err
 	}
 	defer func() { err = errors.Join(err, stop()) }()
+	task := runtimeCaller{n, n.runtime, n.caller}.tasksIn(always(""))
 	bursts := []taskBurst{
-		{name: "reused pods", task: n.sandboxTask, reuse: true},
-		{name: "reused pods with a pool", task: n.sandboxTask, reuse: true, pool: &ours},
-		{name: "new pods", task: n.sandboxTask},
+		{name: "reused pods", task: task, reuse: true},
+		{name: "reused pods with a pool", task: task, reuse: true, pool: &ours},
+		{name: "new pods", task: task},
 		{name: thePlainPods, task: n.podTask},
 		{name: thePeer + " with a pool", task: peer.task, pool: &peer.pool},
 	}
@@ -141,16 +143,23 @@ func (n installed) burstOfTasks(prefix string, burst taskBurst) measure.Path {
 	}}
 }
 
-func (n installed) sandboxTask(ctx context.Context, session string) error {
-	url := n.url(n.runtime, session, initSandbox)
-	sandbox, err := awaitSandbox(ctx, n.caller, url, "")
-	for i := 0; i < commandsOfTask && err == nil; i++ {
-		err = streamTrue(ctx, sandbox)
-	}
-	if err != nil {
+// tasksIn returns the task of a burst. An empty image means the class's own.
+func (r runtimeCaller) tasksIn(imageOf func(int) string) func(context.Context, string) error {
+	var count atomic.Int64
+	return func(ctx context.Context, session string) error {
+		_, err := r.task(ctx, session, imageOf(int(count.Add(1))%tasksInBurst), commandsOfTask)
 		return err
 	}
-	return n.caller.API(ctx, url, "end", "{}", &struct{}{})
+}
+
+// task returns the time until its last command has answered.
+func (r runtimeCaller) task(ctx context.Context, session, image string, commands int) (time.Duration, error) {
+	url, began := r.in.url(r.runtime, session, initSandbox), time.Now()
+	sandbox, err := awaitSandbox(ctx, r.caller, url, image)
+	if err == nil {
+		err = repeatTrue(ctx, sandbox, commands)
+	}
+	return time.Since(began), errors.Join(err, r.caller.API(ctx, url, "end", "{}", &struct{}{}))
 }
 
 // awaitSandbox acquires a sandbox. Like the Python package, it calls again if a start on a busy node outlasts the
@@ -164,28 +173,22 @@ func awaitSandbox(ctx context.Context, caller framework.ToolCaller, url, image s
 	}
 }
 
-// streamTrue runs the command true as a process.
-func streamTrue(ctx context.Context, sandbox framework.Streams) error {
-	events, err := sandbox.Follow(ctx, "Start", `{"process": {"cmd": "/bin/bash", "args": ["-c", "true"]}}`)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = events.Close() }()
-	said, err := io.ReadAll(events)
-	if err == nil && !strings.Contains(string(said), "exit status 0") {
-		return fmt.Errorf("the command did not succeed: %q", said)
+// repeatTrue runs true in bash, or in sh if the image has no bash.
+func repeatTrue(ctx context.Context, sandbox framework.Streams, times int) (err error) {
+	for i := 0; i < times && err == nil; i++ {
+		_, err = sandbox.RunAs(ctx, "", "", "-c", "true")
 	}
 	return err
 }
 
 func (p peerWithTools) task(ctx context.Context, name string) error {
 	base, err := p.claim(ctx, name)
+	if err != nil {
+		return err
+	}
 	sandbox := framework.Streams{Client: &http.Client{Transport: &http.Transport{}}, Base: base}
 	defer sandbox.Client.CloseIdleConnections()
-	for i := 0; i < commandsOfTask && err == nil; i++ {
-		err = streamTrue(ctx, sandbox)
-	}
-	if err != nil {
+	if err := repeatTrue(ctx, sandbox, commandsOfTask); err != nil {
 		return err
 	}
 	return p.caller.Delete(ctx, newObject(peerClaim, p.bareNamespace, name, nil))
