@@ -103,8 +103,8 @@ func TestCheckImageChange_WithAWebhook(t *testing.T) {
 
 func TestCheckResize_WithAWebhookThatRestoresARequest_DiscardsThePod(t *testing.T) {
 	for name, resize := range map[string]change{"memory": resized, "CPU": lowered} {
-		asked := wantsB(resize).Pod
+		asked := ContainerOf(wantsB(resize).Pod)
 		assert.Nil(t, CheckResize(asked, asked), name)
-		assert.NotNil(t, CheckResize(asked, wantsB().Pod), name)
+		assert.NotNil(t, CheckResize(asked, ContainerOf(wantsB().Pod)), name)
 	}
 }

@@ -65,9 +65,8 @@ func LowerRequest(pod *corev1.Pod, s *v1alpha1.Sandbox) {
 }
 
 // CheckResize compares the result of LowerRequest with what the cluster has made of it.
-func CheckResize(asked, admitted *corev1.Pod) *Discard {
-	want, got := ContainerOf(asked), ContainerOf(admitted)
-	if got.Requested != want.Requested || got.RequestedCPU != want.RequestedCPU {
+func CheckResize(asked, admitted Container) *Discard {
+	if admitted.Requested != asked.Requested || admitted.RequestedCPU != asked.RequestedCPU {
 		return discard(NotRestarted, "a webhook has changed its resize")
 	}
 	return nil

@@ -69,7 +69,7 @@ func (r *Reconciler) resize(ctx context.Context, s *v1alpha1.Sandbox, pod *corev
 	before, resized := pod.DeepCopy(), pod.DeepCopy()
 	before.UID = "" // so the patch names it. The resourceVersion would conflict with the kubelet's updates
 	reuse.LowerRequest(resized, s)
-	asked := resized.DeepCopy()
+	asked := reuse.ContainerOf(resized)
 	switch err := r.Host.SubResource("resize").Patch(ctx, resized, client.StrategicMergeFrom(before)); {
 	case apierrors.IsConflict(err):
 		return nil, errChanged
@@ -78,5 +78,5 @@ func (r *Reconciler) resize(ctx context.Context, s *v1alpha1.Sandbox, pod *corev
 	case err != nil:
 		return &reuse.Discard{Reason: reuse.Unavailable, Message: fmt.Sprint("its resize failed: ", err)}, nil
 	}
-	return reuse.CheckResize(asked, resized), nil
+	return reuse.CheckResize(asked, reuse.ContainerOf(resized)), nil
 }
