@@ -102,6 +102,9 @@ func NewStorage(cfg Config) (*Storage, error) {
 
 func withSubresources(store *claims.Store, cfg Config) *Storage {
 	sandboxes := claims.SandboxReader{Cached: cfg.Sandboxes, Stored: cfg.Workspaces.Sandboxes}
+	if sandboxes.Stored == nil {
+		sandboxes.Stored = cfg.Sandboxes
+	}
 	shared := claims.Shared{
 		Claims: store, Classes: cfg.Classes, Connections: cfg.Connections, Sandboxes: sandboxes, Pods: cfg.Pods,
 		Keys: cfg.Keys, Workspaces: cfg.Workspaces, MaxKeep: cfg.MaxKeep,
