@@ -42,6 +42,7 @@ func addKnownTypes(scheme *runtime.Scheme) error {
 		&SandboxSearch{}, &SandboxPreview{},
 		&SandboxKey{}, &SandboxKeyList{},
 		&SandboxSnapshot{}, &SandboxSnapshotList{}, &SnapshotTake{}, &SnapshotSearch{}, &SnapshotRemove{},
+		&SandboxHosts{},
 		&SandboxBuild{}, &SandboxBuildList{}, &BuildStart{}, &BuildProgress{},
 	)
 	return nil

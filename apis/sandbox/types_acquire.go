@@ -53,6 +53,7 @@ type SandboxSettings struct {
 	NoNetwork       bool
 	Snapshot        string
 	SharedMemory    *resource.Quantity
+	Hosts           *AllowedHosts
 }
 
 type Declaration struct {

@@ -119,6 +119,7 @@ type SandboxClaimStatus struct {
 	Suspension         *Suspension
 	SnapshotRef        *SnapshotReference
 	Variables          *SealedVariables
+	Hosts              *HostsStatus
 	Wait               *WaitLease
 	Replaces           types.UID
 	KeyUID             types.UID

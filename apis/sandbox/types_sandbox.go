@@ -42,9 +42,10 @@ type SandboxSpec struct {
 }
 
 type ClaimReference struct {
-	Kind string
-	Name string
-	UID  types.UID
+	Kind     string
+	Name     string
+	UID      types.UID
+	HasHosts bool
 }
 
 type SandboxPhase string
@@ -65,6 +66,7 @@ type SandboxStatus struct {
 	NodeName       string
 	PodIPs         []string
 	EgressAddress  string
+	Hosts          *HostsStatus
 	ReadyAt        *metav1.MicroTime
 	Restarts       *int32
 	Restored       *RestoredContainer

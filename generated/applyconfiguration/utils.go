@@ -43,6 +43,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.AgentSpecApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("AgentTool"):
 		return &sandboxv1alpha1.AgentToolApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("AllowedHosts"):
+		return &sandboxv1alpha1.AllowedHostsApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("AllowedService"):
 		return &sandboxv1alpha1.AllowedServiceApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("AllowedSettings"):
@@ -107,6 +109,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.EnvVarApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("Filesystem"):
 		return &sandboxv1alpha1.FilesystemApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("HostsStatus"):
+		return &sandboxv1alpha1.HostsStatusApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("HTTPGet"):
 		return &sandboxv1alpha1.HTTPGetApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("KeyReference"):

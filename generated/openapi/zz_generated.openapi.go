@@ -39,6 +39,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.AgentSessionStatus{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionStatus(ref),
 		v1alpha1.AgentSpec{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSpec(ref),
 		v1alpha1.AgentTool{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentTool(ref),
+		v1alpha1.AllowedHosts{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_AllowedHosts(ref),
 		v1alpha1.AllowedService{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_AllowedService(ref),
 		v1alpha1.AllowedSettings{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_AllowedSettings(ref),
 		v1alpha1.BoundConnection{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundConnection(ref),
@@ -86,6 +87,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.EnvVar{}.OpenAPIModelName():                           schema_omnia_sandboxes_apis_sandbox_v1alpha1_EnvVar(ref),
 		v1alpha1.Filesystem{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_Filesystem(ref),
 		v1alpha1.HTTPGet{}.OpenAPIModelName():                          schema_omnia_sandboxes_apis_sandbox_v1alpha1_HTTPGet(ref),
+		v1alpha1.HostsStatus{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_HostsStatus(ref),
 		v1alpha1.ImageConfig{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_ImageConfig(ref),
 		v1alpha1.KeyReference{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_KeyReference(ref),
 		v1alpha1.PreviewLink{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_PreviewLink(ref),
@@ -128,6 +130,8 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.SandboxEnrolStatus{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEnrolStatus(ref),
 		v1alpha1.SandboxEnrolment{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEnrolment(ref),
 		v1alpha1.SandboxExit{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxExit(ref),
+		v1alpha1.SandboxHosts{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxHosts(ref),
+		v1alpha1.SandboxHostsSpec{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxHostsSpec(ref),
 		v1alpha1.SandboxInfo{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxInfo(ref),
 		v1alpha1.SandboxKey{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxKey(ref),
 		v1alpha1.SandboxKeyList{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxKeyList(ref),
@@ -1507,6 +1511,38 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentTool(ref common.Reference
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AllowedHosts(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "AllowedHosts limits a sandbox to some of the hosts of its Connections.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"allow": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "allow has names such as api.example.com or `*.example.com` (at most 128, and 4 KiB in total). The sandbox reaches a host only if both this list and one of its Connections allow it. An empty list allows nothing, and `*` allows all that the Connections do.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+				},
+			},
+		},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AllowedService(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -2395,6 +2431,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClaimReference(ref common.Refe
 							Description: "uid distinguishes the claim from a later one of the same name.",
 							Default:     "",
 							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"hasHosts": {
+						SchemaProps: spec.SchemaProps{
+							Description: "hasHosts is true if the claim had a list of hosts when it was bound. The pod then reaches no host until status.hosts is set.",
+							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
@@ -4401,6 +4444,61 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_HTTPGet(ref common.ReferenceCa
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_HostsStatus(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "HostsStatus is the current list of hosts of a sandbox.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"allow": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "allow has names such as api.example.com or `*.example.com` (at most 128, and 4 KiB in total). The sandbox reaches a host only if both this list and one of its Connections allow it. An empty list allows nothing, and `*` allows all that the Connections do.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"generation": {
+						SchemaProps: spec.SchemaProps{
+							Description: "generation grows by one each time the list is replaced.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"inForce": {
+						SchemaProps: spec.SchemaProps{
+							Description: "inForce is true once no replica of the egress proxy can serve the sandbox by an earlier list.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"message": {
+						SchemaProps: spec.SchemaProps{
+							Description: "message says why the list is not in force, if that takes longer than usual.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"generation"},
+			},
+		},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ImageConfig(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -5860,7 +5958,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 					},
 					"settings": {
 						SchemaProps: spec.SchemaProps{
-							Description: "settings confirms the claim's image, cpu, memory, disk, sharedMemory, noNetwork and snapshot, if it has any. An earlier release ignores these settings, so do not use a sandbox whose response lacks one that you asked for.",
+							Description: "settings confirms the claim's image, cpu, memory, disk, sharedMemory, noNetwork, snapshot and current hosts, if it has any. An earlier release ignores these settings, so do not use a sandbox whose response lacks one that you asked for.",
 							Ref:         ref(v1alpha1.SandboxSettings{}.OpenAPIModelName()),
 						},
 					},
@@ -6785,6 +6883,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 							Ref:         ref(v1alpha1.SealedVariables{}.OpenAPIModelName()),
 						},
 					},
+					"hosts": {
+						SchemaProps: spec.SchemaProps{
+							Description: "hosts is the current list of hosts, which takes precedence over spec.settings.hosts. If it is unset, the sandbox reaches all that its Connections allow.",
+							Ref:         ref(v1alpha1.HostsStatus{}.OpenAPIModelName()),
+						},
+					},
 					"wait": {
 						SchemaProps: spec.SchemaProps{
 							Description: "wait is the lease held by an acquire that is waiting for the claim or is expected to retry. A Queued claim is deleted when its lease expires. A claim without a lease stays queued.",
@@ -6878,7 +6982,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.SealedVariables{}.OpenAPIModelName(), v1alpha1.SnapshotReference{}.OpenAPIModelName(), v1alpha1.Stop{}.OpenAPIModelName(), v1alpha1.Suspension{}.OpenAPIModelName(), v1alpha1.WaitLease{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
+			v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.HostsStatus{}.OpenAPIModelName(), v1alpha1.SealedVariables{}.OpenAPIModelName(), v1alpha1.SnapshotReference{}.OpenAPIModelName(), v1alpha1.Stop{}.OpenAPIModelName(), v1alpha1.Suspension{}.OpenAPIModelName(), v1alpha1.WaitLease{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
 	}
 }
 
@@ -7700,6 +7804,89 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxExit(ref common.Referen
 		},
 		Dependencies: []string{
 			metav1.Time{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxHosts(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxHosts replaces the list of hosts of a running or suspended sandbox. It is the request and the response of sandboxclaims/{name}/hosts. The call returns once the list is in force, also on open connections. After 25 seconds it fails with HostsNotConfirmed. The list stays stored, and repeating the call waits for it again.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"kind": {
+						SchemaProps: spec.SchemaProps{
+							Description: "Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"apiVersion": {
+						SchemaProps: spec.SchemaProps{
+							Description: "APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"metadata": {
+						SchemaProps: spec.SchemaProps{
+							Description: "metadata may be empty. If it has a name or a namespace, they must match the URL.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(metav1.ObjectMeta{}.OpenAPIModelName()),
+						},
+					},
+					"spec": {
+						SchemaProps: spec.SchemaProps{
+							Description: "spec is the request.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(v1alpha1.SandboxHostsSpec{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"spec"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.SandboxHostsSpec{}.OpenAPIModelName(), metav1.ObjectMeta{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxHostsSpec(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxHostsSpec is a request to replace a list of hosts.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"allow": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "allow has names such as api.example.com or `*.example.com` (at most 128, and 4 KiB in total). The sandbox reaches a host only if both this list and one of its Connections allow it. An empty list allows nothing, and `*` allows all that the Connections do.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
+					"uid": {
+						SchemaProps: spec.SchemaProps{
+							Description: "uid, if set, must match the claim's UID.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+			},
+		},
 	}
 }
 
@@ -9187,11 +9374,17 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSettings(ref common.Ref
 							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
 						},
 					},
+					"hosts": {
+						SchemaProps: spec.SchemaProps{
+							Description: "hosts limits the sandbox to some of the hosts of its Connections, from before its first command. The class must have toolServer, and allow neither DNS nor Services. sandboxclaims/hosts replaces the list. A repeated acquire may give the first list or the current one, and keeps the current one.",
+							Ref:         ref(v1alpha1.AllowedHosts{}.OpenAPIModelName()),
+						},
+					},
 				},
 			},
 		},
 		Dependencies: []string{
-			resource.Quantity{}.OpenAPIModelName()},
+			v1alpha1.AllowedHosts{}.OpenAPIModelName(), resource.Quantity{}.OpenAPIModelName()},
 	}
 }
 
@@ -9719,6 +9912,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 							Format:      "",
 						},
 					},
+					"hosts": {
+						SchemaProps: spec.SchemaProps{
+							Description: "hosts is the claim's list of hosts, as the egress proxy gets it. It is confirmed again for each new pod.",
+							Ref:         ref(v1alpha1.HostsStatus{}.OpenAPIModelName()),
+						},
+					},
 					"readyAt": {
 						SchemaProps: spec.SchemaProps{
 							Description: "readyAt is when it was first Ready; unset if it never was. A reuse resets it.",
@@ -9783,7 +9982,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.RestoredContainer{}.OpenAPIModelName(), v1alpha1.SandboxExit{}.OpenAPIModelName(), v1alpha1.SandboxUse{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
+			v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.HostsStatus{}.OpenAPIModelName(), v1alpha1.RestoredContainer{}.OpenAPIModelName(), v1alpha1.SandboxExit{}.OpenAPIModelName(), v1alpha1.SandboxUse{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
 	}
 }
 

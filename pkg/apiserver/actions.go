@@ -58,6 +58,7 @@ func isLongRunning(r *http.Request, info *request.RequestInfo) bool {
 
 var waitingActions = []string{
 	"acquire", "enrol", "snapshot", "sync", "propose", "undo", "retry", "review", "approve", "reject", "push", "pull",
+	"hosts",
 }
 
 // isProxied reports whether a request is forwarded to a sandbox, a workspace pod or the snapshot store. Its body is

@@ -67,7 +67,8 @@ func takesCallerToken(r *http.Request) bool {
 		return info.Subresource != ""
 	}
 	return ok && isOf(info, "sandboxclaims", "sandboxsnapshots", "projectversions") && slices.Contains(
-		[]string{"acquire", "touch", "release", "search", "snapshot", "remove", "propose", "outcome"}, info.Subresource)
+		[]string{"acquire", "touch", "release", "search", "snapshot", "remove", "propose", "outcome", "hosts"},
+		info.Subresource)
 }
 
 // markGateway marks the requests that carry a caller's token, before authentication removes it.

@@ -167,6 +167,7 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 		"sandboxclaims/proxy":   claims.Proxy,
 		"sandboxclaims/search":  claims.Search,
 		"sandboxclaims/preview": claims.Preview,
+		"sandboxclaims/hosts":   claims.Hosts,
 		"sandboxkeys":           callerKeys,
 		"sandboxes":             boxes.Sandboxes,
 		"sandboxes/status":      boxes.Status,

@@ -92,6 +92,7 @@ type Sandbox struct {
 	Mount *v1alpha1.SandboxMount `json:"mount,omitempty"`
 
 	client           *Client
+	handle           *Handle // nil unless Acquire has returned the Sandbox
 	runtime, session string
 	keepAlives       *keepAlives // the same for all copies of the Sandbox
 }
@@ -136,7 +137,7 @@ func (o *acquireOptions) pause(s v1alpha1.SandboxAcquireStatus, took time.Durati
 //   - a NotReadyError when the client's or ctx's deadline passes
 //   - an UnreachableError if the sandbox accepts no connection
 //   - a MountChangedError if the claim was replaced by one with another mount role
-//   - an UnconfirmedError if the server does not confirm the image, the size, noNetwork or the snapshot of spec.Settings
+//   - an UnconfirmedError if the server does not confirm the image, size, network or snapshot of spec.Settings
 //   - ctx's error if ctx is cancelled
 //   - the server's own error if the server refuses; see the Is functions of v1alpha1
 //
@@ -192,6 +193,7 @@ func (h *Handle) Acquire(ctx context.Context, opts ...AcquireOption) (*Sandbox, 
 				options.answered(answer.Status)
 			}
 			sandbox := c.sandbox(h.spec, answer.Status)
+			sandbox.handle = h
 			sandbox.Created = sandbox.Created || createdUID != ""
 			sandbox.WokenAt = ptr.Deref(answer.Status.WokenAt, metav1.MicroTime{}).Time
 			sandbox.LastDisruption = answer.Status.LastDisruption

@@ -9,6 +9,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/klog/v2"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -25,6 +26,8 @@ type Handle struct {
 	spec    v1alpha1.SandboxAcquireSpec
 	declare Declare
 	mount   atomic.Pointer[v1alpha1.SandboxMount] // of the last Bound claim
+	// onlyClaim is set once spec no longer has the sandbox's list of hosts.
+	onlyClaim atomic.Pointer[types.UID]
 }
 
 // Handle returns a Handle for the sandbox that spec describes. declare may be nil; otherwise it takes the place of spec.Declaration.
@@ -77,7 +80,13 @@ func (a *acquisition) send(ctx context.Context, remaining, interval time.Duratio
 		waitSeconds, _ = c.limitCall(min(remaining, interval))
 	}
 
-	body.Spec.WaitSeconds, body.Spec.Declaration, body.Spec.MustExist = waitSeconds, a.declaration, body.Spec.MustExist || a.mustExist
+	body.Spec.WaitSeconds = waitSeconds
+	body.Spec.Declaration = a.declaration
+	body.Spec.MustExist = body.Spec.MustExist || a.mustExist
+	if uid := a.handle.onlyClaim.Load(); uid != nil {
+		body.Spec.UID = *uid
+		body.Spec.MustExist = true
+	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if settings := body.Spec.Settings; settings != nil && len(settings.Variables) > 0 { // from -v=8 on, client-go logs bodies

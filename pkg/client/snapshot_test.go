@@ -134,7 +134,7 @@ func TestSnapshot_DoesNotBecomeReady_SaysWhy_AndLeavesNothingUnfinished(t *testi
 	}{
 		"it fails":   {phase: v1alpha1.SnapshotFailed, want: `^snapshot snap-1 failed \(Why\): words$`},
 		"no support": {err: refusedWith(422, v1alpha1.StatusReasonSnapshotsUnavailable), want: "^SnapshotsUnavailable$"},
-		"old server": {err: unserved, want: "too old for snapshots", within: 15 * time.Second},
+		"old server": {err: unserved, want: "too old for this call", within: 15 * time.Second},
 		"no server":  {err: io.EOF, want: "deadline exceeded; the last call failed: EOF", within: DefaultDeadline},
 		"too slow": {
 			phase: v1alpha1.SnapshotRunning, want: `Running \(Why: words\).*deadline exceeded`, within: DefaultDeadline,

@@ -1,6 +1,7 @@
 package connections
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -94,4 +95,12 @@ func Ready(c *rules.Connection, missing []rules.Secret) metav1.Condition {
 		out.Status, out.Reason, out.Message = metav1.ConditionFalse, v1alpha1.ReasonCredentialMissing, strings.Join(slices.Compact(messages), "; ")
 	}
 	return out
+}
+
+// ListID identifies a Sandbox's list of hosts to its proxy. It is empty while the Sandbox has none.
+func ListID(s *v1alpha1.Sandbox) string {
+	if s.Spec.ClaimRef == nil || s.Status.Hosts == nil {
+		return ""
+	}
+	return fmt.Sprintf("%s/%d", s.Spec.ClaimRef.UID, s.Status.Hosts.Generation)
 }

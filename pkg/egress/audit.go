@@ -35,7 +35,8 @@ type entry struct {
 }
 
 func (p *Proxy) begin(c *client, method string) *entry {
-	return &entry{client: c, began: time.Now(), source: p.rules.get().Sources[c.address], method: method, host: c.target.Host}
+	source, _ := p.rules.get().Source(c.address)
+	return &entry{client: c, began: time.Now(), source: source, method: method, host: c.target.Host}
 }
 
 // refused notes an error, and gives it as the sandbox is told.

@@ -23,7 +23,7 @@ type currentRules struct {
 
 // hold is a tunnel or a request that goes on while its source and its target stay allowed.
 type hold struct {
-	from   netip.Addr
+	client *client
 	target rules.Target
 	// still refuses it if the target's Connection has changed in a way that matters.
 	still func(*rules.Connection) error
@@ -31,9 +31,15 @@ type hold struct {
 }
 
 func (r *currentRules) get() *rules.Set {
+	set, _ := r.watch()
+	return set
+}
+
+// watch returns the rules, and a channel that is closed when they are replaced.
+func (r *currentRules) watch() (*rules.Set, <-chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.set
+	return r.set, r.changed
 }
 
 func (r *currentRules) update(set *rules.Set) {
@@ -66,8 +72,13 @@ func (h *hold) check(set *rules.Set) {
 	if err == nil {
 		err = h.still(connection)
 	}
-	if _, known := set.Sources[h.from]; !known {
+	if _, known := set.Source(h.client.address); !known {
 		err = errors.New("the sandbox has ended")
+	}
+	if unlisted := set.CheckList(h.client.address, h.target.Host); unlisted != nil {
+		err = unlisted
+		// A context closes it only in the background, which could be after the new list has been confirmed.
+		defer h.client.closeFor(rules.Revoked.Refuse("%v", err))
 	}
 	if err != nil {
 		h.end(rules.Revoked.Refuse("%v", err))
@@ -91,11 +102,9 @@ const (
 // awaitSource returns the sandbox that has an address, once it is in one of these states.
 func (r *currentRules) awaitSource(ctx context.Context, from netip.Addr, in sourceState) (rules.Source, error) {
 	for deadline := time.Now().Add(sourceWait); ; {
-		r.mu.Lock()
-		source, isActive := r.set.Sources[from]
-		idle, isIdle := r.set.Idle[from]
-		changed := r.changed
-		r.mu.Unlock()
+		set, changed := r.watch()
+		source, isActive := set.Source(from)
+		idle, isIdle := set.Idle[from]
 		switch {
 		case isActive && in&activeSource != 0:
 			return source, nil

@@ -49,7 +49,7 @@ func (p *Proxy) forward(w http.ResponseWriter, r *http.Request, target rules.Tar
 	if err != nil {
 		return err
 	}
-	allowed := p.rules.while(r.Context(), hold{from: e.client.address, target: target, still: func(now *rules.Connection) error {
+	allowed := p.rules.while(r.Context(), hold{client: e.client, target: target, still: func(now *rules.Connection) error {
 		if now.KeepClientCredentials != connection.KeepClientCredentials || !slices.Equal(now.CredentialsFor(target.Host), injections) {
 			return errors.New("the Connection's credentials have changed")
 		}

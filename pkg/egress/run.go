@@ -49,8 +49,11 @@ func (o *Options) Run(ctx context.Context, log *slog.Logger) error {
 	defer stop()
 	go server.Follow(serving, p)
 
-	failed := make(chan error, 2)
-	for port, serve := range map[int]func(net.Listener) error{rules.ProxyPort: p.Serve, rules.CanaryPort: canary.Serve} {
+	ports := map[int]func(net.Listener) error{
+		rules.ProxyPort: p.Serve, rules.CanaryPort: canary.Serve, rules.ConfirmPort: p.serveConfirmations,
+	}
+	failed := make(chan error, len(ports))
+	for port, serve := range ports {
 		listener, err := net.Listen("tcp", ":"+strconv.Itoa(port))
 		if err != nil {
 			return err

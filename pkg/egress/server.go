@@ -73,10 +73,11 @@ func (s *Server) Authority(ctx context.Context) (*keys.Authority, error) {
 // Poll reports which credentials are missing, and gives the proxy the next rules, if they change within pollWait. It tries until ctx ends.
 func (s *Server) Poll(ctx context.Context, p *Proxy) error {
 	have := p.rules.get()
-	report, _ := json.Marshal(rules.Report{Version: have.Version, Missing: slices.DeleteFunc(rules.Secrets(have.Connections), func(secret rules.Secret) bool {
+	missing := slices.DeleteFunc(rules.Secrets(have.Connections), func(secret rules.Secret) bool {
 		_, found := readSecret(p.Credentials, secret)
 		return found
-	})})
+	})
+	report, _ := json.Marshal(rules.Report{Version: have.Version, Revision: have.Revision, Missing: missing})
 	var next *rules.Set
 	if err := s.untilAnswered(ctx, http.MethodPost, fmt.Sprintf("%s?wait=%.0f", rules.RulesPath, pollWait.Seconds()), report, &next); err != nil {
 		return err

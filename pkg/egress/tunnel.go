@@ -46,11 +46,13 @@ func (p *Proxy) connectionFor(target rules.Target, e *entry) (*rules.Connection,
 	if target.Port != 443 {
 		e.port = target.Port
 	}
-	connection, err := p.rules.get().Connection(target)
-	if err == nil {
-		e.connection = connection.Name
+	set := p.rules.get()
+	connection, err := set.Connection(target)
+	if err != nil {
+		return nil, err
 	}
-	return connection, err
+	e.connection = connection.Name
+	return connection, set.CheckList(e.client.address, target.Host)
 }
 
 // tunnel serves a connection on which TLS is to begin.
@@ -73,7 +75,7 @@ func (p *Proxy) openTunnel(c *client, e *entry) (err error) {
 	if err != nil {
 		return err
 	}
-	allowed := p.rules.while(c.open, hold{from: c.address, target: c.target, still: func(now *rules.Connection) error {
+	allowed := p.rules.while(c.open, hold{client: c, target: c.target, still: func(now *rules.Connection) error {
 		if now.Passthrough != connection.Passthrough {
 			return errors.New("the Connection's tls setting has changed")
 		}

@@ -225,6 +225,9 @@ func (f Facts) egress() string {
 	for _, binding := range f.Claim.Spec.Connections {
 		allowed = append(allowed, "the hosts of Connection "+binding.Connection)
 	}
+	if hosts := f.Claim.Status.Hosts; hosts != nil && len(allowed) > 0 {
+		return listDestinations(allowed) + "; its own list allows " + Hosts(hosts)
+	}
 	return listDestinations(allowed)
 }
 

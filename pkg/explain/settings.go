@@ -1,6 +1,8 @@
 package explain
 
 import (
+	"cmp"
+	"strconv"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -36,6 +38,33 @@ func Settings(claim *v1alpha1.SandboxClaimSpec) string {
 		parts = append(parts, "no-network")
 	}
 	return strings.Join(parts, ",")
+}
+
+// CurrentSettings is Settings, and also counts the hosts of the claim's current list.
+func CurrentSettings(claim *v1alpha1.SandboxClaim) string {
+	text := Settings(&claim.Spec)
+	if hosts := claim.Hosts(); hosts.Restricts() {
+		text += ",hosts=" + strconv.Itoa(len(hosts.Allow))
+	}
+	return strings.TrimPrefix(text, ",")
+}
+
+// Hosts describes what a list of hosts lets a sandbox reach. It is empty for nil.
+func Hosts(hosts *v1alpha1.HostsStatus) (text string) {
+	switch {
+	case hosts == nil:
+		return ""
+	case !hosts.Restricts():
+		text = "all that its Connections allow"
+	case len(hosts.Allow) == 0:
+		text = "no host"
+	default:
+		text = "only " + strings.Join(hosts.Allow, ", ")
+	}
+	if !hosts.InForce {
+		text += ", but " + cmp.Or(hosts.Message, lifecycle.HostsUnconfirmedMessage)
+	}
+	return text
 }
 
 func (f Facts) settings() v1alpha1.SandboxSettings { return lifecycle.SettingsOf(&f.Claim.Spec) }

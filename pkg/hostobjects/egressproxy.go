@@ -55,6 +55,8 @@ type Proxy struct {
 	Secrets  []rules.Secret
 	Server   PodEndpoint
 	Platform Platform
+	// ServerPeers match the server's pods.
+	ServerPeers []networkingv1.NetworkPolicyPeer
 }
 
 // ProxyOf is the name of the egress proxy that an object belongs to; empty if it belongs to none.
@@ -157,6 +159,10 @@ func (p *Proxy) NetworkPolicy() *networkingv1.NetworkPolicy {
 	out.Spec.Ingress = []networkingv1.NetworkPolicyIngressRule{
 		{From: []networkingv1.NetworkPolicyPeer{{PodSelector: sandboxes}}, Ports: tcpPorts(rules.ProxyPort)},
 		{Ports: tcpPorts(rules.CanaryPort)},
+	}
+	if len(p.ServerPeers) > 0 { // a rule without peers would admit all
+		out.Spec.Ingress = append(out.Spec.Ingress,
+			networkingv1.NetworkPolicyIngressRule{From: p.ServerPeers, Ports: tcpPorts(rules.ConfirmPort)})
 	}
 	// Amazon's network plugin denies an exception of one rule to all others, unless they name a smaller range.
 	out.Spec.Egress = append([]networkingv1.NetworkPolicyEgressRule{p.Server.rule()}, toClusterIP(p.Server.IP, tcpPorts(PodEndpointPort))...)

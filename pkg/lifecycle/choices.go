@@ -86,7 +86,8 @@ func WithSettings(class *v1alpha1.SandboxClassSpec, settings v1alpha1.SandboxSet
 		// A container runtime may resolve a short name to another registry than the one that was matched.
 		out.Image = patterns.NormalizeImage(settings.Image)
 	}
-	if settings.NoNetwork && allowsEgress(class) {
+	// With a list of hosts, the class has gained its egress since the list was checked.
+	if (settings.NoNetwork || settings.Hosts.Restricts()) && allowsEgress(class) {
 		out.Egress = nil
 	}
 	for _, choice := range sizeChoices(class, settings) {

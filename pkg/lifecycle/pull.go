@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -44,6 +45,10 @@ func FollowFor(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) Verdict {
 		return pending(v1alpha1.ReasonRestoring, restoringMessage)
 	}
 	verdict := Follow(s)
+	serves := claim.Status.Phase == v1alpha1.PhaseBound && claim.Status.SandboxName == s.Name
+	if inForce, whyNot := hostsInForce(claim, s); verdict.Phase == v1alpha1.PhaseBound && !serves && !inForce {
+		return pending(v1alpha1.ReasonWaitingForEgressProxy, cmp.Or(whyNot, HostsUnconfirmedMessage))
+	}
 	if SettingsOf(&claim.Spec).Image == "" || claim.Status.BoundAt != nil {
 		return verdict
 	}

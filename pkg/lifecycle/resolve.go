@@ -30,7 +30,7 @@ func RequestOf(claim *v1alpha1.SandboxClaim) Request {
 	}
 	return Request{
 		Runtime: spec.AgentRuntimeRef, Sandbox: SandboxOf(spec.Handle), ClassRef: spec.ClassRef,
-		Mount: mount, TargetPath: spec.TargetPath, Connections: spec.Connections, Settings: SettingsOf(spec),
+		Mount: mount, TargetPath: spec.TargetPath, Connections: spec.Connections, Settings: CurrentSettings(claim),
 	}
 }
 

@@ -94,6 +94,7 @@ func newRootCommand(f *cli.Factory, flags *genericclioptions.ConfigFlags) *cobra
 		snapshots.NewForkCommand(f),
 		snapshots.NewBuildCommand(f),
 		claims.NewSuspendCommand(f),
+		claims.NewHostsCommand(f),
 		web.NewURLCommand(f),
 		access.NewKeyCommand(f),
 		access.NewMCPCommand(f),

@@ -2,12 +2,9 @@ package podendpoint
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"net/http"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -18,8 +15,6 @@ import (
 	"k8s.io/klog/v2"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
-	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
@@ -68,11 +63,11 @@ func (e *Endpoint) rules(w http.ResponseWriter, r *http.Request, pod caller) {
 	waiting, end := context.WithTimeout(r.Context(), wait)
 	defer end()
 	changed := e.waits.join(waiting, pod, end)
-	set := e.rulesOf(r.Context(), pod)
+	set, revision := e.cachedRules(r.Context(), pod)
 	if set.Version == report.Version {
 		go e.writeStatus(waiting, pod.namespace, set, report.Missing) // a slow webhook must not delay a revocation
 	}
-	for ; set.Version == report.Version; set = e.rulesOf(r.Context(), pod) {
+	for ; set.Version == report.Version; set, revision = e.cachedRules(r.Context(), pod) {
 		select {
 		case <-changed:
 			time.Sleep(batchDelay)
@@ -81,50 +76,16 @@ func (e *Endpoint) rules(w http.ResponseWriter, r *http.Request, pod caller) {
 			return
 		}
 	}
-	if !e.isLatest(r.Context(), pod.namespace, set) {
+	upToDate := e.isLatest(r.Context(), pod.namespace, set)
+	if upToDate && !isAtLeast(revision, report.Revision) {
+		set = e.storedRules(r.Context(), pod)
+		upToDate = set != nil && set.Version != report.Version && e.isLatest(r.Context(), pod.namespace, set)
+	}
+	if !upToDate {
 		http.Error(w, "this replica's cache is out of date: ask again", http.StatusServiceUnavailable)
 		return
 	}
 	writeJSON(w, set)
-}
-
-// isLatest compares the Connections with the store. A replica that lags behind would otherwise undo a revocation that another has sent.
-func (e *Endpoint) isLatest(ctx context.Context, namespace string, set *rules.Set) bool {
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
-	return !slices.ContainsFunc(set.Connections, func(c rules.Connection) bool {
-		stored, err := e.Own.SandboxV1alpha1().Connections(namespace).Get(ctx, c.Name, metav1.GetOptions{})
-		return err != nil || stored.Generation != c.Generation
-	})
-}
-
-// rulesOf gives what a proxy allows now. The version is a hash, so that every replica has the same.
-func (e *Endpoint) rulesOf(ctx context.Context, pod caller) *rules.Set {
-	set := &rules.Set{Sources: map[netip.Addr]rules.Source{}, Idle: map[netip.Addr]rules.Source{}}
-	boxes := e.state.sandboxesOf(pod)
-	if len(boxes) > 0 {
-		set.Connections = connections.Rules(boxes[0].Spec.Egress, e.state.connectionsIn(pod.namespace))
-	}
-	for _, s := range boxes {
-		if s.DeletionTimestamp != nil || s.Status.Phase == v1alpha1.SandboxFailed {
-			continue
-		}
-		source, into := rules.Source{Sandbox: s.Name}, set.Sources
-		if reuse.Idle(s) {
-			into = set.Idle
-		} else if ref := s.Spec.ClaimRef; ref != nil {
-			source.Claim, source.Session = ref.Name, e.SessionOf(ctx, s.Namespace, ref.Name)
-		}
-		for _, ip := range s.Status.PodIPs {
-			if address, err := netip.ParseAddr(ip); err == nil {
-				into[address] = source
-			}
-		}
-	}
-	hash := sha256.New()
-	_ = json.NewEncoder(hash).Encode(set) // it has only texts and numbers
-	set.Version = hex.EncodeToString(hash.Sum(nil))
-	return set
 }
 
 // writeStatus writes the Ready conditions that a report changes. If that fails, the next report is at most maxWait away. A Connection with browserSession

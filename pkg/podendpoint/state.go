@@ -70,10 +70,14 @@ func (s *state) sandboxesOf(pod caller) []*v1alpha1.Sandbox {
 	for i, object := range objects {
 		out[i] = object.(*v1alpha1.Sandbox)
 	}
-	slices.SortFunc(out, func(a, b *v1alpha1.Sandbox) int {
+	return oldestFirst(out)
+}
+
+func oldestFirst(boxes []*v1alpha1.Sandbox) []*v1alpha1.Sandbox {
+	slices.SortFunc(boxes, func(a, b *v1alpha1.Sandbox) int {
 		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.Name, b.Name))
 	})
-	return out
+	return boxes
 }
 
 func (s *state) connectionsIn(namespace string) connections.Finder {

@@ -33,6 +33,8 @@ var codes = map[metav1.StatusReason]int32{
 	v1alpha1.StatusReasonNoToolServer:      http.StatusUnprocessableEntity,
 	v1alpha1.StatusReasonVariableReserved:  http.StatusUnprocessableEntity,
 	v1alpha1.StatusReasonEgressNotExcluded: http.StatusUnprocessableEntity,
+	v1alpha1.StatusReasonHostsNotPermitted: http.StatusUnprocessableEntity,
+	v1alpha1.StatusReasonHostsNotConfirmed: http.StatusConflict,
 
 	v1alpha1.StatusReasonSettingNotPermitted: http.StatusForbidden,
 	v1alpha1.StatusReasonFullRootNotAllowed:  http.StatusForbidden,

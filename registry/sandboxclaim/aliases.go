@@ -32,6 +32,7 @@ type (
 	REST               = claims.REST
 	AcquireREST        = acquire.REST
 	EnrolREST          = claims.EnrolREST
+	HostsREST          = claims.HostsREST
 	PreviewREST        = claims.PreviewREST
 	ProxyREST          = claims.ProxyREST
 	ReleaseREST        = claims.ReleaseREST

@@ -57,7 +57,7 @@ func fill(v reflect.Value) {
 // fieldSamples are for the fields in which not every value of their type is valid.
 var fieldSamples = map[string]any{
 	"Image": "example.com/filled", "Memory": new(resource.MustParse("1Gi")), "Disk": new(resource.MustParse("2Gi")),
-	"SharedMemory": new(resource.MustParse("128Mi")),
+	"SharedMemory": new(resource.MustParse("128Mi")), "Hosts": &sandbox.AllowedHosts{},
 }
 
 func fillField(of reflect.Value, field reflect.StructField) {

@@ -18,6 +18,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/convert"
 	"github.com/altairalabs/omnia-sandboxes/registry/records"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
@@ -37,7 +38,8 @@ func withSnapshotOrigin(t *testing.T, settings sandbox.SandboxSettings) *world {
 	w := newPermissiveWorld(t)
 	w.config.Sandboxes = func(ctx context.Context, _ string) (*v1alpha1.Sandbox, error) {
 		class, _, err := w.config.Classes(ctx, namespace, v1alpha1.ClassReference{}, txn.FromStore)
-		class = lifecycle.WithSettings(class, v1alpha1.SandboxSettings(settings))
+		class = lifecycle.WithSettings(class,
+			*convert.With(&settings, v1alpha1.Convert_sandbox_SandboxSettings_To_v1alpha1_SandboxSettings))
 		return &v1alpha1.Sandbox{Spec: v1alpha1.SandboxSpec{Class: *class}}, err
 	}
 	w.reconfigure()

@@ -75,6 +75,7 @@ type Storage struct {
 	Proxy   *ProxyREST
 	Search  *SearchREST
 	Preview *PreviewREST
+	Hosts   *HostsREST
 	Waiters *Waiters // must run while the server serves
 
 	TakeSnapshot    *SnapshotTakeREST
@@ -129,6 +130,7 @@ func withSubresources(store *claims.Store, cfg Config) *Storage {
 		Proxy:   claims.NewProxyREST(shared),
 		Search:  claims.NewSearchREST(shared),
 		Preview: claims.NewPreviewREST(touch),
+		Hosts:   claims.NewHostsREST(shared),
 		Waiters: &Waiters{store.Waiters},
 
 		TakeSnapshot:    snapshots.NewTakeREST(shared, cfg.Snapshots),

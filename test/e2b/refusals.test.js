@@ -28,8 +28,8 @@ test("a wrong, expired or revoked key is 401", async () => {
 });
 
 test("a restriction is never ignored", async () => {
-  const onlyOneHost = { allowOut: ["example.com"], denyOut: ["0.0.0.0/0"] };
-  await assert.rejects(Sandbox.create({ ...stranger, network: onlyOneHost }), /Connection/);
+  const onlyOneRange = { allowOut: ["192.0.2.0/24"], denyOut: ["0.0.0.0/0"] };
+  await assert.rejects(Sandbox.create({ ...stranger, network: onlyOneRange }), /192.0.2.0.24.*DNS name/);
   await assert.rejects(Sandbox.create({ ...stranger, network: { denyOut: ["192.0.2.0/24"] } }), /Connection/);
   await assert.rejects(Sandbox.create({ network: { maskRequestHost: "example.com" } }), /network.maskRequestHost is not supported/);
 });

@@ -170,7 +170,8 @@ test("getMetrics", async () => {
 
 test("what is not supported says what to use", async () => {
   await assert.rejects(sandbox.createSnapshot(), /snapshots/);
-  await assert.rejects(sandbox.updateNetwork({ denyOut: ["0.0.0.0/0"] }), /kubectl sandbox allow/);
+  await sandbox.updateNetwork({ denyOut: ["0.0.0.0/0"] });
+  await assert.rejects(sandbox.updateNetwork({ allowOut: ["example.com"] }), /kubectl sandbox allow/);
   await assert.rejects(Template.build(Template().fromImage("example.com/image"), "any"), /init --snapshots/);
   await assert.rejects(Volume.create("any"), /workspace/);
   await assert.rejects(Sandbox.create({ volumeMounts: { "/data": "any" } }), /workspace/);

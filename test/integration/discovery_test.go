@@ -59,6 +59,7 @@ func TestDiscovery_Golden(t *testing.T) {
 		{Name: "sandboxclaims", SingularName: "sandboxclaim", Namespaced: true, Kind: "SandboxClaim", Verbs: allVerbs, ShortNames: []string{"sbclaim"}},
 		{Name: "sandboxclaims/acquire", Namespaced: true, Kind: "SandboxAcquire", Verbs: actionVerbs},
 		{Name: "sandboxclaims/enrol", Namespaced: true, Kind: "SandboxEnrol", Verbs: actionVerbs},
+		{Name: "sandboxclaims/hosts", Namespaced: true, Kind: "SandboxHosts", Verbs: actionVerbs},
 		{Name: "sandboxclaims/preview", Namespaced: true, Kind: "SandboxPreview", Verbs: actionVerbs},
 		{Name: "sandboxclaims/propose", Namespaced: true, Kind: "SandboxSync", Verbs: actionVerbs},
 		{Name: "sandboxclaims/proxy", Namespaced: true, Kind: "SandboxProxyOptions", Verbs: metav1.Verbs{"create", "delete", "get", "patch", "update"}},

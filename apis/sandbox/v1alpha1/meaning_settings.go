@@ -12,7 +12,7 @@ func (s *SandboxSettings) ToConfirm() *SandboxSettings {
 	}
 	return &SandboxSettings{
 		Image: s.Image, CPU: s.CPU, Memory: s.Memory, Disk: s.Disk, NoNetwork: s.NoNetwork, Snapshot: s.Snapshot,
-		SharedMemory: s.SharedMemory,
+		SharedMemory: s.SharedMemory, Hosts: s.Hosts,
 	}
 }
 
@@ -24,6 +24,8 @@ func UnconfirmedSetting(asked, confirmed *SandboxSettings) string {
 	switch {
 	case want.NoNetwork && !got.NoNetwork:
 		return "noNetwork"
+	case want.Hosts != nil && got.Hosts == nil: // the list itself may have been replaced since
+		return "hosts"
 	case want.Snapshot != "" && want.Snapshot != got.Snapshot:
 		return "snapshot"
 	case want.Image != "" && want.Image != got.Image:

@@ -181,6 +181,11 @@ type SandboxSettings struct {
 	// A fork inherits it, and a snapshot does not.
 	// +optional
 	SharedMemory *resource.Quantity `json:"sharedMemory,omitempty"`
+	// hosts limits the sandbox to some of the hosts of its Connections, from before its first command. The class must
+	// have toolServer, and allow neither DNS nor Services. sandboxclaims/hosts replaces the list. A repeated acquire
+	// may give the first list or the current one, and keeps the current one.
+	// +optional
+	Hosts *AllowedHosts `json:"hosts,omitempty"`
 }
 
 // Declaration selects what a new sandbox mounts. It is authorised for a verified user.
@@ -247,8 +252,9 @@ type SandboxAcquireStatus struct {
 	// mount is what the claim mounts, and is unset for scratch. If it is set, use mustExist in later acquires of this handle.
 	// +optional
 	Mount *SandboxMount `json:"mount,omitempty"`
-	// settings confirms the claim's image, cpu, memory, disk, sharedMemory, noNetwork and snapshot, if it has any. An
-	// earlier release ignores these settings, so do not use a sandbox whose response lacks one that you asked for.
+	// settings confirms the claim's image, cpu, memory, disk, sharedMemory, noNetwork, snapshot and current hosts, if
+	// it has any. An earlier release ignores these settings, so do not use a sandbox whose response lacks one that you
+	// asked for.
 	// +optional
 	Settings *SandboxSettings `json:"settings,omitempty"`
 	// created is true when this call created the claim.

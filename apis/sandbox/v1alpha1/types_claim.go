@@ -15,6 +15,7 @@ import (
 // +genclient:method=Search,verb=create,subresource=search,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxSearch,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxSearch
 // +genclient:method=Preview,verb=create,subresource=preview,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxPreview,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxPreview
 // +genclient:method=Snapshot,verb=create,subresource=snapshot,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SnapshotTake,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SnapshotTake
+// +genclient:method=SetHosts,verb=create,subresource=hosts,input=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxHosts,result=github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1.SandboxHosts
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 // +k8s:supportsSubresource="/status"
 
@@ -315,6 +316,11 @@ type SandboxClaimStatus struct {
 	// variables are the sandbox's own environment variables, encrypted with the server's key.
 	// +optional
 	Variables *SealedVariables `json:"variables,omitempty"`
+	// hosts is the current list of hosts, which takes precedence over spec.settings.hosts. If it is unset, the sandbox
+	// reaches all that its Connections allow.
+	// +optional
+	// +k8s:opaqueType
+	Hosts *HostsStatus `json:"hosts,omitempty"`
 	// wait is the lease held by an acquire that is waiting for the claim or is expected to retry. A Queued claim is deleted when
 	// its lease expires. A claim without a lease stays queued.
 	// +optional

@@ -117,6 +117,10 @@ type ClaimReference struct {
 	Name string `json:"name"`
 	// uid distinguishes the claim from a later one of the same name.
 	UID types.UID `json:"uid"`
+	// hasHosts is true if the claim had a list of hosts when it was bound. The pod then reaches no host until
+	// status.hosts is set.
+	// +optional
+	HasHosts bool `json:"hasHosts,omitempty"`
 }
 
 // SandboxPhase is the phase of a Sandbox.
@@ -170,6 +174,10 @@ type SandboxStatus struct {
 	// egressAddress is the address at which its pod expects the egress proxy; unset if it has no Connections.
 	// +optional
 	EgressAddress string `json:"egressAddress,omitempty"`
+	// hosts is the claim's list of hosts, as the egress proxy gets it. It is confirmed again for each new pod.
+	// +optional
+	// +k8s:opaqueType
+	Hosts *HostsStatus `json:"hosts,omitempty"`
 	// readyAt is when it was first Ready; unset if it never was. A reuse resets it.
 	// +optional
 	// +k8s:opaqueType

@@ -138,7 +138,7 @@ const (
 	ReasonCrashLoopBackOff      = "CrashLoopBackOff"      // the container keeps exiting.
 	ReasonPodRefused            = "PodRefused"            // quota, a LimitRange, Pod Security, a RuntimeClass, a policy or a webhook refuses the pod, or what it needs.
 	ReasonWaitingForStorage     = "WaitingForStorage"     // the workspace volume does not exist yet, has no StorageClass, or cannot be provisioned.
-	ReasonWaitingForEgressProxy = "WaitingForEgressProxy" // the egress proxy for the sandbox's Connections is not running yet, or does not respond to the sandbox.
+	ReasonWaitingForEgressProxy = "WaitingForEgressProxy" // the egress proxy for the sandbox's Connections is not running yet, does not respond to the sandbox, or has not confirmed its list of hosts.
 	ReasonEgressNotIsolated     = "EgressNotIsolated"     // the sandbox's NetworkPolicy is not enforced, so its program is not started.
 	ReasonAwaitingVariables     = "AwaitingVariables"     // only in an acquire's response: the pod is ready, but has not received its variables yet.
 	ReasonResumeFailed          = "ResumeFailed"          // the suspension's snapshot cannot be restored, so the claim is suspended again.
@@ -440,6 +440,10 @@ const (
 	StatusReasonNoToolServer      metav1.StatusReason = "NoToolServer"      // 422: variables, tokens and previews need a class with toolServer.
 	StatusReasonVariableReserved  metav1.StatusReason = "VariableReserved"  // 422: the class or one of its Connections sets the variable.
 	StatusReasonEgressNotExcluded metav1.StatusReason = "EgressNotExcluded" // 422: requireNoEgress is set, and the sandbox would have egress.
+	// 422: no Connection allows a listed host, or the class's DNS or Services would bypass the list.
+	StatusReasonHostsNotPermitted metav1.StatusReason = "HostsNotPermitted"
+	// 409: a new list of hosts is not known to be in force, so the sandbox may still reach the earlier hosts.
+	StatusReasonHostsNotConfirmed metav1.StatusReason = "HostsNotConfirmed"
 	// 403: the class's allowedSettings do not cover the image or the size.
 	StatusReasonSettingNotPermitted metav1.StatusReason = "SettingNotPermitted"
 	// 403: the class has fullRoot, and the namespace lacks the label for it or enforces the restricted standard.

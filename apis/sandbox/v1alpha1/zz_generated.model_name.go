@@ -94,6 +94,11 @@ func (in AgentTool) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in AllowedHosts) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.AllowedHosts"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in AllowedService) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.AllowedService"
 }
@@ -329,6 +334,11 @@ func (in HTTPGet) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in HostsStatus) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.HostsStatus"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in ImageConfig) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.ImageConfig"
 }
@@ -536,6 +546,16 @@ func (in SandboxEnrolment) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in SandboxExit) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.SandboxExit"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxHosts) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxHosts"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxHostsSpec) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxHostsSpec"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.

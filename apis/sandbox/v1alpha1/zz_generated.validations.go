@@ -3054,6 +3054,7 @@ func Validate_SandboxClaimStatus(
 	// field SandboxClaimStatus.Suspension has no validation
 	// field SandboxClaimStatus.SnapshotRef has no validation
 	// field SandboxClaimStatus.Variables has no validation
+	// field SandboxClaimStatus.Hosts has no validation
 
 	{ // field SandboxClaimStatus.Wait
 		fn := func(
@@ -4309,6 +4310,7 @@ func Validate_SandboxStatus(
 	// field SandboxStatus.NodeName has no validation
 	// field SandboxStatus.PodIPs has no validation
 	// field SandboxStatus.EgressAddress has no validation
+	// field SandboxStatus.Hosts has no validation
 	// field SandboxStatus.ReadyAt has no validation
 	// field SandboxStatus.Restarts has no validation
 	// field SandboxStatus.Restored has no validation

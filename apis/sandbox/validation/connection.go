@@ -106,12 +106,9 @@ func validateHosts(hosts []string, at *field.Path) field.ErrorList {
 	var errs field.ErrorList
 	for i, host := range hosts {
 		name, wildcard := strings.CutPrefix(host, patterns.Wildcard)
-		switch {
-		case !patterns.IsHost(name):
-			errs = append(errs, field.Invalid(at.Index(i), host,
-				"must be a DNS name in lower case, such as api.example.com or *.example.com: write no address, scheme, port or path"))
-		case patterns.IsClusterName(name):
-			errs = append(errs, field.Invalid(at.Index(i), host, "is a name within the cluster: to allow a Service, use the class's egress.allowedServices"))
+		switch why := notAHost(host); {
+		case why != "":
+			errs = append(errs, field.Invalid(at.Index(i), host, why))
 		case wildcard && anybodyRegistersBelow(name):
 			errs = append(errs, field.Invalid(at.Index(i), host, "anybody can register a name under this domain: list the individual hosts instead of a wildcard"))
 		case slices.Index(hosts, host) < i:

@@ -46,6 +46,7 @@ func validateSettings(settings *sandbox.SandboxSettings, at *field.Path) field.E
 		validateSize(settings.Disk, at.Child("disk")),
 		validateSize(settings.SharedMemory, at.Child("sharedMemory")),
 		validateSnapshotName(settings.Snapshot, at.Child("snapshot")),
+		validateHostList(settings.Hosts, at.Child("hosts")),
 	)
 	switch {
 	case len(settings.Image) > maxImageLength:

@@ -62,6 +62,7 @@ hostNetwork: false
 
 # The addresses of the nodes on which the server may run, such as `[10.0.0.0/24]`. Agent sessions need them with `hostNetwork`: an
 # agent's NetworkPolicy cannot select the server's pods then, so it allows port 8083 at these addresses instead.
+# Lists of hosts need them too, because the egress proxies admit the server from these addresses.
 podEndpointCIDRs: []
 
 # The mount roles that an acquire may declare in every Workspace. `[]` means none. If null, there is one role: `{name: project,

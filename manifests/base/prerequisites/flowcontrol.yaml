@@ -45,6 +45,7 @@ spec:
           resources:
             - sandboxclaims/acquire
             - sandboxclaims/enrol
+            - sandboxclaims/hosts
             - sandboxclaims/snapshot
             - sandboxclaims/sync
             - projectversions/undo

@@ -174,6 +174,7 @@ func (r *Reconciler) follow(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, e
 	now := metav1.MicroTime{Time: r.Clock.Now()}
 	if s != nil {
 		lifecycle.NoteDisruption(claim, s, now.Time)
+		lifecycle.NoteHosts(claim, s)
 	}
 	if expiry.Stop != nil {
 		claim.Status.Stop = expiry.Stop

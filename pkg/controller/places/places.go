@@ -233,7 +233,9 @@ func (r *Reconciler) bind(ctx context.Context, decided *lifecycle.Placement) (bo
 }
 
 func claimRef(claim *v1alpha1.SandboxClaim) *v1alpha1.ClaimReference {
-	return &v1alpha1.ClaimReference{Kind: v1alpha1.SandboxClaimKind, Name: claim.Name, UID: claim.UID}
+	return &v1alpha1.ClaimReference{
+		Kind: v1alpha1.SandboxClaimKind, Name: claim.Name, UID: claim.UID, HasHosts: claim.Status.Hosts != nil,
+	}
 }
 
 // createFor creates the Sandbox of a claim. Its name is derived from the claim's UID, so a claim cannot get two.

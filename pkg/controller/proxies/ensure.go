@@ -34,6 +34,7 @@ func kinds() []client.Object {
 func (r *Reconciler) ensure(ctx context.Context, users []*v1alpha1.Sandbox) (err error) {
 	s := users[0]
 	p := &hostobjects.Proxy{ProxySettings: r.Network.ProxySettings, Egress: s.Spec.Egress, Platform: r.Platform}
+	p.ServerPeers = hostobjects.ToPodEndpoint(r.ServerNamespace, r.Network.PodPort, r.Network.PodEndpointCIDRs).To
 	if p.Namespace, err = r.ReadNamespace(ctx, s.Namespace); err != nil || p.Namespace.GetDeletionTimestamp() != nil {
 		return err
 	}

@@ -101,7 +101,7 @@ func (r *Reconciler) Await(ctx context.Context, s *v1alpha1.Sandbox) (string, li
 	if failure, failed := r.failures.Load(keyOf(s)); failed {
 		seen.Refusal = failure.(string)
 	}
-	pods, err := r.podsOf(ctx, keyOf(s))
+	pods, err := podsOf(ctx, r.Host, keyOf(s))
 	if len(pods) > 0 {
 		seen.Pod = hostobjects.ObservePod(slices.MinFunc(pods, func(a, b *corev1.Pod) int { return cmp.Compare(a.Name, b.Name) }))
 	}
@@ -110,7 +110,7 @@ func (r *Reconciler) Await(ctx context.Context, s *v1alpha1.Sandbox) (string, li
 
 // Replicas returns the host:port of each replica of a Sandbox's proxy that accepts new connections.
 func (r *Reconciler) Replicas(ctx context.Context, s *v1alpha1.Sandbox) ([]string, error) {
-	pods, err := r.podsOf(ctx, keyOf(s))
+	pods, err := podsOf(ctx, r.Host, keyOf(s))
 	var addresses []string
 	for _, pod := range pods {
 		if hostobjects.PodReady(pod) && pod.DeletionTimestamp == nil && len(pod.Status.PodIPs) > 0 {
@@ -124,9 +124,10 @@ func keyOf(s *v1alpha1.Sandbox) client.ObjectKey {
 	return client.ObjectKey{Namespace: s.Namespace, Name: s.ProxyName()}
 }
 
-func (r *Reconciler) podsOf(ctx context.Context, key client.ObjectKey) ([]*corev1.Pod, error) {
+func podsOf(ctx context.Context, from client.Reader, key client.ObjectKey) ([]*corev1.Pod, error) {
 	var pods corev1.PodList
-	if err := r.Host.List(ctx, &pods, client.InNamespace(key.Namespace), client.MatchingLabels{v1alpha1.LabelSandboxUID: key.Name}, client.UnsafeDisableDeepCopy); err != nil {
+	ofProxy := client.MatchingLabels{v1alpha1.LabelSandboxUID: key.Name}
+	if err := from.List(ctx, &pods, client.InNamespace(key.Namespace), ofProxy, client.UnsafeDisableDeepCopy); err != nil {
 		return nil, fmt.Errorf("listing the pods of egress proxy %s: %w", key, err)
 	}
 	return setup.Pointers(pods.Items), nil

@@ -38,7 +38,7 @@ func (r *Reconciler) claimEnded(ctx context.Context, w *work) (bool, error) {
 	owner, err := claimOf(ctx, r.Own, s)
 	if s.Annotations[v1alpha1.AnnotationKeep] != "" && s.Spec.Agent == nil {
 		if claim, exists := owner.(*v1alpha1.SandboxClaim); exists {
-			w.noteSnapshot(claim)
+			w.noteClaim(claim)
 		}
 		return false, err
 	}
@@ -75,7 +75,7 @@ func (w *work) isNeededBy(owner client.Object) bool {
 	switch owner := owner.(type) {
 	case *v1alpha1.SandboxClaim:
 		w.boundAt = ptr.Deref(owner.Status.BoundAt, metav1.MicroTime{}).Time
-		w.noteSnapshot(owner)
+		w.noteClaim(owner)
 		if (s.Spec.PoolName != "" || s.Reusable() || lifecycle.Admitted(owner)) && owner.Status.SandboxName != s.Name {
 			w.requeueAfter = setup.Recheck // if the claim ends before it names this Sandbox, no event leads here
 		}

@@ -87,6 +87,9 @@ type Reconciler struct {
 	restores transfers.Table
 	// orders has the orders that are being sent to reusable pods.
 	orders transfers.Table
+	// confirmations has the lists of hosts that askProxy is waiting for.
+	confirmations transfers.Table
+	askProxy      func(context.Context, *v1alpha1.Sandbox) error
 	// notRestarted has restartFailures by classKey.
 	notRestarted *expiring.Expiring
 	// cordoned remembers for cordonTTL which nodes are cordoned.
@@ -104,6 +107,8 @@ type work struct {
 	boundAt time.Time
 	// snapshot is what the Sandbox's claim starts or resumes from; nil if nothing.
 	snapshot *v1alpha1.SnapshotReference
+	// hosts is the list of the Sandbox's claim; nil if it has none. It belongs to the cache.
+	hosts *v1alpha1.HostsStatus
 	// saved means that the snapshot is that of a suspension, and claimSuspended that the claim wants no pod.
 	saved, claimSuspended bool
 	// builds means that the claim is a build's, in which the snapshot's start command must not run.
@@ -116,20 +121,26 @@ type work struct {
 	requeueAfter time.Duration
 }
 
+func (w *work) noteClaim(claim *v1alpha1.SandboxClaim) {
+	w.snapshot = claim.Snapshot()
+	w.hosts = claim.Status.Hosts
+	w.builds = lifecycle.BuildOfSession(claim.Spec.SessionID) != ""
+	w.saved = claim.Status.SnapshotRef != nil
+	w.claimSuspended = lifecycle.WantsNoPod(claim)
+}
+
 // Reconcile reconciles one Sandbox.
 func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (_ reconcile.Result, err error) {
 	s := &v1alpha1.Sandbox{}
 	err = r.Own.Get(ctx, request.NamespacedName, s)
 	switch {
 	case apierrors.IsNotFound(err):
-		r.restores.Forget(request.NamespacedName)
-		r.orders.Forget(request.NamespacedName)
+		r.forgetTransfers(request.NamespacedName)
 		return reconcile.Result{}, r.removeLeftovers(ctx, request.NamespacedName)
 	case err != nil:
 		return reconcile.Result{}, fmt.Errorf("reading a Sandbox: %w", err)
 	case s.DeletionTimestamp != nil:
-		r.restores.Forget(request.NamespacedName)
-		r.orders.Forget(request.NamespacedName)
+		r.forgetTransfers(request.NamespacedName)
 		return r.remove(ctx, s)
 	}
 	w := &work{sandbox: s, before: s.DeepCopy()}
@@ -138,6 +149,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 	case err != nil, ended:
 		w.requeueAfter = 0
 	case s.Suspends():
+		r.confirmations.Forget(request.NamespacedName)
 		err = r.suspend(ctx, w)
 	case s.Status.Phase == v1alpha1.SandboxFailed, s.Status.Exit != nil:
 		return reconcile.Result{}, nil // it is deleted once its claim is Failed too, by its pool, or by its session
@@ -153,6 +165,12 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 		return reconcile.Result{}, err
 	}
 	return reconcile.Result{RequeueAfter: w.requeueAfter}, nil
+}
+
+func (r *Reconciler) forgetTransfers(key client.ObjectKey) {
+	r.restores.Forget(key)
+	r.orders.Forget(key)
+	r.confirmations.Forget(key)
 }
 
 // keepRunning gives the Sandbox its objects, and writes its status.
@@ -178,7 +196,11 @@ func (r *Reconciler) keepRunning(ctx context.Context, w *work) (err error) {
 	}
 	w.requeueAfter = setup.Soonest(w.requeueAfter, w.egress.requeueAfter, lifecycle.Starting(s, r.Clock.Now()),
 		lifecycle.PullGraceLeft(s, r.Clock.Now()))
-	return r.write(ctx, w)
+	if err := r.write(ctx, w); err != nil {
+		return err
+	}
+	r.confirmHosts(w.before)
+	return nil
 }
 
 // advance creates or repairs the Sandbox's objects, and returns what it observed. It stops at the first object that it cannot create or repair:
@@ -215,10 +237,13 @@ func (r *Reconciler) advance(ctx context.Context, w *work) (lifecycle.Observed, 
 			seen.Obstacle = lifecycle.Cleaning(s)
 		}
 	}
+	r.followHosts(w, pod)
 	if pod != nil && !seen.Obstacle.Exists() {
 		r.learnUserFiles(ctx, s, pod)
 		r.noteRestarts(w, pod)
-		seen.Obstacle, err = r.restoreSnapshot(ctx, w, pod)
+		if seen.Obstacle = w.awaitHosts(pod); !seen.Obstacle.Exists() {
+			seen.Obstacle, err = r.restoreSnapshot(ctx, w, pod)
+		}
 		if err == nil && !seen.Obstacle.Exists() {
 			seen.Routed, seen.Obstacle, err = r.route(ctx, w, pod)
 		}

@@ -17,13 +17,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 )
 
-func (w *work) noteSnapshot(claim *v1alpha1.SandboxClaim) {
-	w.snapshot = claim.Snapshot()
-	w.builds = lifecycle.BuildOfSession(claim.Spec.SessionID) != ""
-	w.saved = claim.Status.SnapshotRef != nil
-	w.claimSuspended = lifecycle.WantsNoPod(claim)
-}
-
 // restoreSnapshot gives each new container of a Sandbox the snapshot of its claim, and returns an obstacle until that is done.
 func (r *Reconciler) restoreSnapshot(ctx context.Context, w *work, pod *corev1.Pod) (lifecycle.Obstacle, error) {
 	s, key := w.sandbox, client.ObjectKeyFromObject(w.sandbox)

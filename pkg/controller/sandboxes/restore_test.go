@@ -32,8 +32,9 @@ type restoreWorld struct {
 	awaitQueued func()
 }
 
-func newRestoreWorld(t *testing.T) restoreWorld {
-	w := restoreWorld{world: newWorld(t, setuptest.WithSnapshots), snapshot: setuptest.ReadySnapshot("base")}
+func newRestoreWorld(t *testing.T, changes ...func(*v1alpha1.Sandbox)) restoreWorld {
+	changes = append(changes, setuptest.WithSnapshots)
+	w := restoreWorld{world: newWorld(t, changes...), snapshot: setuptest.ReadySnapshot("base")}
 	w.store = w.InstallStore()
 	w.r.Snapshots = w.Snapshots
 	w.awaitQueued = w.StartTransfers(&w.r.restores)

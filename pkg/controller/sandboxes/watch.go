@@ -57,6 +57,7 @@ func Add(ctx context.Context, to setup.Clusters, egress *proxies.Reconciler, fou
 	r.notRestarted = expiring.NewExpiringWithClock(to.Clock)
 	r.cordoned = expiring.NewExpiringWithClock(to.Clock)
 	r.replacements.Clock = to.Clock
+	r.askProxy = egress.ConfirmHosts
 	if err := addIndexes(ctx, to); err != nil {
 		return err
 	}
@@ -67,8 +68,9 @@ func Add(ctx context.Context, to setup.Clusters, egress *proxies.Reconciler, fou
 	err := builder.ControllerManagedBy(to.Manager).Named("sandbox").WithOptions(to.Options(workers)).
 		WatchesRawSource(setup.Watch(own, &v1alpha1.Sandbox{}, setup.Itself, notReadyFirst, notOwnStatus(), predicate.Not(setup.Taken()))).
 		WatchesRawSource(setup.WatchBatched(own, &v1alpha1.Sandbox{}, setup.Itself, setup.TakenDelay, setup.Taken())).
-		WatchesRawSource(setup.Watch(own, &v1alpha1.Sandbox{}, ifSnapshots, nil, setup.Taken())).
-		WatchesRawSource(setup.Watch(own, &v1alpha1.SandboxClaim{}, sandboxOfClaim, nil, claimEnds())).
+		WatchesRawSource(setup.Watch(own, &v1alpha1.Sandbox{}, ifAwaited, nil, setup.Taken())).
+		WatchesRawSource(setup.Watch(own, &v1alpha1.SandboxClaim{}, sandboxOfClaim, nil,
+			predicate.Or(claimEnds(), hostsReplaced()))).
 		WatchesRawSource(setup.Watch(own, &v1alpha1.AgentSession{}, sandboxOfSession, nil, sessionGoes())).
 		WatchesRawSource(setup.Watch(host, &corev1.Pod{}, sandboxOf, podPriority, r.rememberLastState(), podStateChanged())).
 		WatchesRawSource(setup.Watch(host, &discoveryv1.EndpointSlice{}, sandboxOf, nil, changed[*discoveryv1.EndpointSlice]())).
@@ -82,6 +84,7 @@ func Add(ctx context.Context, to setup.Clusters, egress *proxies.Reconciler, fou
 		WatchesRawSource(source.Func(r.toolServers.start)).
 		WatchesRawSource(&r.restores).
 		WatchesRawSource(&r.orders).
+		WatchesRawSource(&r.confirmations).
 		Complete(r)
 	if err != nil {
 		return fmt.Errorf("building the controller of Sandboxes: %w", err)
@@ -144,9 +147,10 @@ func sandboxOfClaim(_ context.Context, claim *v1alpha1.SandboxClaim) []reconcile
 	return setup.Named(claim.Namespace, hostobjects.Name(claim.RuntimeName(), claim.UID)) // its status may not have the name yet
 }
 
-// ifSnapshots returns the request for a Sandbox whose new claim may be waiting for a restore, which must not be put off.
-func ifSnapshots(ctx context.Context, s *v1alpha1.Sandbox) []reconcile.Request {
-	if !s.Spec.Class.Snapshots {
+// ifAwaited returns the request for a Sandbox whose new claim may be waiting for a restore or for its list of hosts,
+// which must not be put off.
+func ifAwaited(ctx context.Context, s *v1alpha1.Sandbox) []reconcile.Request {
+	if ref := s.Spec.ClaimRef; !s.Spec.Class.Snapshots && (ref == nil || !ref.HasHosts) {
 		return nil
 	}
 	return setup.Itself(ctx, s)
@@ -236,6 +240,18 @@ func claimEnds() predicate.TypedPredicate[*v1alpha1.SandboxClaim] {
 			moved := lifecycle.Admitted(before) && before.Status.SandboxName != after.Status.SandboxName
 			return moved || needsSandbox(before) && !needsSandbox(after) || before.UID != after.UID ||
 				after.Spec.Enrolment != nil && after.DeletionTimestamp != nil
+		},
+	}
+}
+
+// hostsReplaced passes claims that have a new list of hosts.
+func hostsReplaced() predicate.TypedPredicate[*v1alpha1.SandboxClaim] {
+	return predicate.TypedFuncs[*v1alpha1.SandboxClaim]{
+		CreateFunc: func(e event.TypedCreateEvent[*v1alpha1.SandboxClaim]) bool { // the watch may have been interrupted
+			return e.Object.Status.Hosts != nil && e.Object.Status.SandboxName != "" && !e.IsInInitialList
+		},
+		UpdateFunc: func(e event.TypedUpdateEvent[*v1alpha1.SandboxClaim]) bool {
+			return e.ObjectOld.Status.Hosts.GetGeneration() != e.ObjectNew.Status.Hosts.GetGeneration()
 		},
 	}
 }

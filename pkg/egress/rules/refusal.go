@@ -11,6 +11,7 @@ type Reason string
 const (
 	UnknownSource      Reason = "UnknownSource"
 	HostNotAllowed     Reason = "HostNotAllowed"
+	HostNotListed      Reason = "HostNotListed"
 	MisdirectedRequest Reason = "MisdirectedRequest"
 	AmbiguousPath      Reason = "AmbiguousPath"
 	RequestNotAllowed  Reason = "RequestNotAllowed"

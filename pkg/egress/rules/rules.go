@@ -10,6 +10,8 @@ import (
 const (
 	// ProxyPort is the proxy's port that its sandboxes may reach. CanaryPort accepts everybody's connections, and no sandbox's NetworkPolicy allows it.
 	ProxyPort, CanaryPort = 3128, 3129
+	// ConfirmPort is where the server asks a replica whether it has a list of hosts.
+	ConfirmPort = 3130
 
 	// RulesPath takes a Report, and answers with a Set. AuthorityPath answers with an Authority. Both are calls of the pod endpoint.
 	RulesPath, AuthorityPath = "/v1/egress/rules", "/v1/egress/authority"
@@ -22,6 +24,8 @@ type Report struct {
 	// Version is that of the rules that it has, and Missing are their Secrets that it cannot read.
 	Version string   `json:"version"`
 	Missing []Secret `json:"missing,omitempty"`
+	// Revision is that of the rules that it has. The server never answers from an earlier state of its Sandboxes.
+	Revision string `json:"revision,omitempty"`
 }
 
 // Authority is what a proxy makes its certificate authority of.
@@ -40,6 +44,11 @@ type Set struct {
 	Sources     map[netip.Addr]Source `json:"sources"`
 	// Idle are reusable pods that serve no claim. They reach no host, but may fetch the proxy's certificate.
 	Idle map[netip.Addr]Source `json:"idle,omitempty"`
+	// Listed are the sandboxes with a list of hosts. They are not among the Sources, so a proxy of an earlier release
+	// refuses them.
+	Listed map[netip.Addr]ListedSource `json:"listed,omitempty"`
+	// Revision is a resourceVersion that none of the Sandboxes was newer than. It is not part of Version.
+	Revision string `json:"revision,omitempty"`
 }
 
 // Source is a sandbox that may use the proxy. A free one has no claim and no session.

@@ -155,6 +155,15 @@ func (a Runtime) Touch(ctx context.Context, info *v1alpha1.SandboxInfo,
 	return answer.Status, nil
 }
 
+// SetHosts replaces a sandbox's list of hosts, and returns once that is in force.
+func (a Runtime) SetHosts(ctx context.Context, info *v1alpha1.SandboxInfo, list v1alpha1.AllowedHosts) error {
+	body := &v1alpha1.SandboxHosts{Spec: v1alpha1.SandboxHostsSpec{AllowedHosts: list, UID: info.ClaimUID}}
+	return a.retryIfServed(ctx, "sandboxclaims/hosts", func() error {
+		_, err := a.API.SandboxClaims(a.Route.Namespace).SetHosts(ctx, info.ClaimName, body, metav1.CreateOptions{})
+		return err
+	})
+}
+
 // End releases a sandbox without grace.
 func (a Runtime) End(ctx context.Context, session, handle string) error {
 	route := a.routeTo(session, handle)

@@ -7,7 +7,6 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
@@ -27,8 +27,6 @@ const (
 	cleanupTimeout = 15 * time.Second
 
 	idempotencyHeader = "Idempotency-Key"
-	// allTraffic is the SDKs' ALL_TRAFFIC.
-	allTraffic = "0.0.0.0/0"
 )
 
 // defaultTemplates are what the SDKs ask for if the program names none.
@@ -65,7 +63,7 @@ type createRequest struct {
 	AutoPauseMemory     bool
 	AutoResume          struct{ Enabled bool }
 	AllowInternetAccess *bool `json:"allow_internet_access"`
-	Network             map[string]any
+	Network             network
 	VolumeMounts        []any
 	MCP, IAM            map[string]any
 	// PausedRetentionSeconds is null if a paused sandbox is to be kept for ever.
@@ -90,40 +88,9 @@ func (in createRequest) settings() (*v1alpha1.SandboxSettings, error) {
 	}
 	settings := &v1alpha1.SandboxSettings{
 		Variables: in.EnvVars, Metadata: in.Metadata, SuspendAtEnd: in.AutoPause, AutoResume: in.AutoResume.Enabled,
-		RequireNoEgress: in.deniesAll(),
-		// With allowOut the program expects to reach some hosts, so a class with a network is refused instead.
-		NoNetwork: in.deniesAll() && isEmpty(in.Network["allowOut"]),
 	}
 	in.applyTo(settings)
-	for _, name := range slices.Sorted(maps.Keys(in.Network)) {
-		switch value := in.Network[name]; {
-		case isEmpty(value):
-		case name == "allowPublicTraffic":
-			settings.PrivatePreviews = value != true
-		case name == "allowOut", name == "denyOut": // Only a sandbox that reaches nothing is sure to obey.
-			settings.RequireNoEgress = true
-		default:
-			return nil, refuse(http.StatusBadRequest, "network.%.40s is not supported: "+
-				"a sandbox's class defines its network access, so use kubectl sandbox allow", name)
-		}
-	}
-	return settings, nil
-}
-
-// deniesAll reports whether a request denies all destinations, in either of the ways that E2B has for it.
-func (in createRequest) deniesAll() bool {
-	denied, _ := in.Network["denyOut"].([]any)
-	return in.AllowInternetAccess != nil && !*in.AllowInternetAccess || slices.Contains(denied, any(allTraffic))
-}
-
-func isEmpty(value any) bool {
-	switch value := value.(type) {
-	case []any:
-		return len(value) == 0
-	case map[string]any:
-		return len(value) == 0
-	}
-	return value == nil
+	return settings, in.Network.applyTo(settings, ptr.Deref(in.AllowInternetAccess, true))
 }
 
 // sandboxesOf returns the names in the ToolRegistry that a template may mean, in the order in which they are tried.
@@ -188,7 +155,7 @@ func (x exchange) create() error {
 
 // createAs starts a sandbox, and answers with it.
 func (x exchange) createAs(spec v1alpha1.SandboxAcquireSpec, timeout time.Duration) error {
-	status, err := x.start(spec, timeout)
+	status, err := x.startWithHosts(spec, timeout)
 	if v1alpha1.IsUnknownSandbox(err) { // no claim was created
 		return err
 	}

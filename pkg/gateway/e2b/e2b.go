@@ -79,7 +79,6 @@ const (
 	noVolumes = "volumes are not supported: use a class with a workspace or snapshots, whose files outlive a pause"
 	noSecrets = "secrets are not supported: use a Connection, which adds a credential to requests " +
 		"without showing it to the sandbox, or envs"
-	noNetwork   = "the network of a sandbox cannot be changed: its class defines it, so use kubectl sandbox allow"
 	noRetention = "a paused sandbox has no retention of its own: the server's --session-retention ends every suspension"
 )
 
@@ -88,8 +87,9 @@ var unsupported = map[string]string{
 	"/templates": noDetails, "/templates/": noDetails, "/v2/templates": noDetails,
 	"/v2/templates/": noDetails,
 	"/volumes":       noVolumes, "/volumes/": noVolumes, "/secrets": noSecrets, "/secrets/": noSecrets,
-	"/sandboxes/{id}/network": noNetwork, "/sandboxes/{id}/paused-retention": noRetention,
-	"/sandboxes/": "this route of E2B's API is not supported", "/v2/": "this route of E2B's API is not supported",
+	"/sandboxes/{id}/paused-retention": noRetention,
+	"/sandboxes/":                      "this route of E2B's API is not supported",
+	"/v2/":                             "this route of E2B's API is not supported",
 }
 
 // Register adds the routes to a mux, each wrapped by wrap.
@@ -101,6 +101,7 @@ func Register(mux *http.ServeMux, config Config, wrap func(http.HandlerFunc) htt
 		"POST /sandboxes/{id}/timeout": exchange.setTimeout, "POST /sandboxes/{id}/pause": exchange.pause, "DELETE /sandboxes/{id}": exchange.kill,
 		"GET /sandboxes/{id}/metrics": exchange.metrics, "POST /sandboxes/{id}/fork": exchange.fork,
 		"POST /sandboxes/{id}/snapshots": exchange.createSnapshot, "GET /snapshots": exchange.listSnapshots,
+		"PUT /sandboxes/{id}/network": exchange.updateNetwork,
 
 		"GET /templates":                            exchange.listTemplates,
 		"GET /v2/templates":                         exchange.listTemplates,

@@ -69,6 +69,7 @@ type fixture struct {
 	searches []v1alpha1.SandboxSearchSpec
 	touches  []v1alpha1.SandboxTouchSpec
 	ended    []string
+	hosts    []v1alpha1.AllowedHosts
 	admitted int // requests whose done has not been called
 }
 
@@ -193,12 +194,11 @@ func TestRoutes_NeedAValidKey(t *testing.T) {
 
 func TestRoutes_UnsupportedOnesNameAnAlternative(t *testing.T) {
 	for route, alternative := range map[string]string{
-		"GET /templates/any":             "list the templates",
-		"GET /templates/any/builds":      "list the templates",
-		"POST /volumes":                  "workspace",
-		"GET /secrets":                   "Connection",
-		"PUT " + sandboxURL + "/network": "kubectl sandbox allow",
-		"GET /v2/unknown":                "not supported",
+		"GET /templates/any":        "list the templates",
+		"GET /templates/any/builds": "list the templates",
+		"POST /volumes":             "workspace",
+		"GET /secrets":              "Connection",
+		"GET /v2/unknown":           "not supported",
 	} {
 		assertRefused(t, newFixture(t).send(route, ""), http.StatusNotImplemented, alternative)
 	}

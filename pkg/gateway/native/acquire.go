@@ -11,6 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/units"
@@ -86,6 +87,7 @@ type acquireAnswer struct {
 	Token    string                    `json:"token"`
 	Info     *v1alpha1.SandboxInfo     `json:"info"`
 	Settings *v1alpha1.SandboxSettings `json:"settings,omitempty"`
+	ClaimUID types.UID                 `json:"claimUID,omitempty"`
 }
 
 func acquire(ctx context.Context, runtime core.Runtime, request acquireRequest) (_ any, err error) {
@@ -104,7 +106,9 @@ func acquire(ctx context.Context, runtime core.Runtime, request acquireRequest) 
 	} else {
 		status, err = keepWaiting(ctx, runtime, spec, request)
 	}
-	return acquireAnswer{Token: status.Token, Info: status.Info, Settings: status.Settings}, err
+	return acquireAnswer{
+		Token: status.Token, Info: status.Info, Settings: status.Settings, ClaimUID: status.ClaimUID,
+	}, err
 }
 
 // keepWaiting serves one of the calls of a client that repeats them until its sandbox is ready. The lifetime counts from

@@ -12,6 +12,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
@@ -32,6 +33,7 @@ var actions = map[string]action{
 	"snapshot": onSandbox(snapshot),
 	"propose":  onSandbox(propose),
 	"plan":     onSandbox(plan),
+	"hosts":    onSandbox(setHosts),
 }
 
 // Register adds the routes to a mux. Acquires have a limit of their own, maxAcquires. Otherwise those of a batch could
@@ -196,6 +198,18 @@ func metrics(ctx context.Context, runtime core.Runtime, _ struct{}) (any, error)
 		return nil, err
 	}
 	return samples[len(samples)-1], nil
+}
+
+type hostsAnswer struct {
+	ClaimUID types.UID `json:"claimUID"`
+}
+
+func setHosts(ctx context.Context, runtime core.Runtime, list v1alpha1.AllowedHosts) (any, error) {
+	found, err := runtime.Find(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return hostsAnswer{found.ClaimUID}, runtime.SetHosts(ctx, found, list)
 }
 
 // touch touches the sandbox of the route.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
+	"github.com/altairalabs/omnia-sandboxes/pkg/explain"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
@@ -26,7 +27,9 @@ const auditLines = 2000
 type reachedPanel struct {
 	// Connections says what the sandbox may reach through its proxy.
 	Connections []v1alpha1.BoundConnection
-	Requests    []request
+	// Hosts describes its own list, if it has one.
+	Hosts    string
+	Requests []request
 	// Commands would allow the hosts that were refused.
 	Commands []string
 	Problem  string
@@ -55,7 +58,7 @@ func (c *Console) reached(r *http.Request) (view, error) {
 	case s.ProxyName() == "":
 		return view{Template: "no-proxy", Data: allowCommand(claim, "HOST")}, nil
 	}
-	panel := &reachedPanel{Connections: s.Spec.Egress.Connections}
+	panel := &reachedPanel{Connections: s.Spec.Egress.Connections, Hosts: explain.Hosts(claim.Status.Hosts)}
 	log, err := c.proxyLog(r.Context(), s)
 	panel.Problem, panel.Requests = describe(err), requestsOf(claim, s, log)
 	for _, refused := range panel.Requests {

@@ -50,7 +50,7 @@ func newRow(section string, object metav1.Object, phase string, conditions []met
 func claimRow(claim *v1alpha1.SandboxClaim, now time.Time) row {
 	r := newRow("sandboxes", claim, string(claim.Status.Phase), claim.Status.Conditions)
 	r.Owner, r.For, r.State = claim.RuntimeName(), claim.Spec.SessionID, claimActivity(claim)
-	r.Settings = explain.Settings(&claim.Spec)
+	r.Settings = explain.CurrentSettings(claim)
 	r.Metadata = claim.Spec.Metadata
 	if r.State == stateSuspended {
 		r.Phase = "Suspended"

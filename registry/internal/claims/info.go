@@ -14,7 +14,7 @@ import (
 // infoOf describes a claim to its caller. Its Sandbox may be nil.
 func infoOf(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) *v1alpha1.SandboxInfo {
 	spec, status := &claim.Spec, &claim.Status
-	settings := lifecycle.SettingsOf(spec)
+	settings := lifecycle.CurrentSettings(claim)
 	settings.Metadata = nil // it can be large, and has a field of its own
 	info := &v1alpha1.SandboxInfo{
 		ClaimName: claim.Name, ClaimUID: claim.UID, SessionID: spec.SessionID, Handle: spec.Handle, Metadata: spec.Metadata,

@@ -29,6 +29,7 @@ type Origin struct {
 	Warnings   []*metav1.Condition  // nil for each that does not apply
 	Lifetime   lifecycle.Lifetime
 	Variables  *sandbox.SealedVariables
+	Hosts      *sandbox.HostsStatus
 }
 
 type originKey struct{}

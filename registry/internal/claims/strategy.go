@@ -48,6 +48,7 @@ func (s strategy) PrepareForCreate(ctx context.Context, obj runtime.Object) {
 		claim.Status.LastDisruption = (*sandbox.Disruption)(o.Disruption)
 		claim.Status.KeepUntil, claim.Status.EndAt = o.Lifetime.KeepUntil, o.Lifetime.EndAt
 		claim.Status.Variables = o.Variables
+		claim.Status.Hosts = o.Hosts
 		if key := access.CallerOf(ctx).Key; key != nil {
 			claim.Status.KeyUID = key.UID
 		}
@@ -69,6 +70,7 @@ func bindTo(claim *sandbox.SandboxClaim, ready *v1alpha1.Sandbox, now metav1.Mic
 	lifecycle.NameSandbox(versioned, ready)
 	lifecycle.NoteDisruption(versioned, ready, now.Time)
 	lifecycle.CopyIsolation(versioned, ready)
+	lifecycle.NoteHosts(versioned, ready)
 	lifecycle.SetStatus(versioned, lifecycle.FollowFor(versioned, ready), now)
 	CopyStatus(versioned, claim)
 }
@@ -88,6 +90,9 @@ func (strategy) PrepareForUpdate(_ context.Context, obj, old runtime.Object) {
 	}
 	if claim.Spec.SnapshotRef == nil && before.Spec.SnapshotRef != nil {
 		claim.Spec.SnapshotRef = before.Spec.SnapshotRef
+		claim.Spec.Settings = before.Spec.Settings
+	}
+	if before.Spec.Settings != nil && before.Spec.Settings.Hosts != nil && claim.Spec.Settings.Hosts == nil {
 		claim.Spec.Settings = before.Spec.Settings
 	}
 	if !apiequality.Semantic.DeepEqual(claim.Spec, before.Spec) {
@@ -138,6 +143,9 @@ func keepForStatus(claim, before *sandbox.SandboxClaim) {
 	}
 	if claim.Status.SnapshotRef == nil { // nor this one, without which the archive is deleted
 		claim.Status.SnapshotRef = before.Status.SnapshotRef
+	}
+	if claim.Status.Hosts == nil { // nor this one, without which a new Sandbox would reach more
+		claim.Status.Hosts = before.Status.Hosts
 	}
 	claim.Status.Conditions = keepProvenance(claim.Status.Conditions, before.Status.Conditions)
 }

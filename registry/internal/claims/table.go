@@ -51,7 +51,7 @@ func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Obj
 			claim.Name, callers.RuntimeOf(claim), claim.Spec.SessionID, claim.Spec.Handle, phase, reason,
 			warnings(claim), age,
 			printing.ClassName(claim.Spec.ClassRef), printing.Addresses(claim.Status.Addresses), idle, release(claim), disruption(claim),
-			cmp.Or(explain.Settings(&Versioned(claim).Spec), "<none>"), int64(claim.Status.Reuses),
+			cmp.Or(explain.CurrentSettings(Versioned(claim)), "<none>"), int64(claim.Status.Reuses),
 		}
 	})
 }

@@ -21,6 +21,7 @@ import (
 type Waiters struct {
 	reflector *cache.Reflector
 	places    *fairshare.Limit[string] // by namespace
+	brief     *fairshare.Limit[string] // the same for JoinBriefly
 	Backlog   Backlog
 	Endings   *Endings
 	Closing   chan struct{} // closed by Close
@@ -33,16 +34,17 @@ type Waiters struct {
 	idle    *sync.Cond
 }
 
-// Waiter is one acquire that waits.
+// Waiter is one call that waits.
 type Waiter struct {
-	Wake chan *sandbox.SandboxClaim // holds the latest state of the claim, or nil if it must be read
-	key  types.NamespacedName
+	Wake  chan *sandbox.SandboxClaim // holds the latest state of the claim, or nil if it must be read
+	key   types.NamespacedName
+	limit *fairshare.Limit[string]
 }
 
 // NewWaiters allows this many waiters at once, of which one namespace gets half at most. It wakes nobody until Run.
 func NewWaiters(source watching.Source, limit int, clock clock.PassiveClock) *Waiters {
 	w := &Waiters{
-		places: fairshare.New[string](limit), Endings: newEndings(clock),
+		places: fairshare.New[string](limit), brief: fairshare.New[string](limit), Endings: newEndings(clock),
 		waiting: map[types.NamespacedName]map[*Waiter]struct{}{}, Closing: make(chan struct{}),
 	}
 	w.idle = sync.NewCond(&w.mu)
@@ -64,13 +66,19 @@ func (w *Waiters) Synced() bool {
 
 // Join starts to wait for a claim. It gives nil if the namespace's share of the limit is taken, or the server is
 // stopping.
-func (w *Waiters) Join(key types.NamespacedName) *Waiter {
+func (w *Waiters) Join(key types.NamespacedName) *Waiter { return w.join(key, w.places) }
+
+// JoinBriefly is Join for a call about a running sandbox. It has a limit of its own, because queued acquires could
+// otherwise lock out the sandboxes whose capacity they wait for.
+func (w *Waiters) JoinBriefly(key types.NamespacedName) *Waiter { return w.join(key, w.brief) }
+
+func (w *Waiters) join(key types.NamespacedName, limit *fairshare.Limit[string]) *Waiter {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.closed || !w.places.Take(key.Namespace) {
+	if w.closed || !limit.Take(key.Namespace) {
 		return nil
 	}
-	one := &Waiter{Wake: make(chan *sandbox.SandboxClaim, 1), key: key}
+	one := &Waiter{Wake: make(chan *sandbox.SandboxClaim, 1), key: key, limit: limit}
 	if w.waiting[key] == nil {
 		w.waiting[key] = map[*Waiter]struct{}{}
 	}
@@ -96,7 +104,7 @@ func (w *Waiters) Leave(one *Waiter) {
 		delete(w.waiting, one.key)
 	}
 	w.count--
-	w.places.Return(one.key.Namespace)
+	one.limit.Return(one.key.Namespace)
 	claimmetrics.WaitingAcquires.Dec()
 	w.idle.Broadcast()
 }

@@ -235,7 +235,7 @@ REFUSED = {
         lambda sdk, _: sdk.Sandbox.create(lifecycle={"on_timeout": {"action": "pause", "mode": "full"}}),
         "cannot keep memory",
     ),
-    "update_network": (lambda sdk, sandbox: sandbox.update_network({"deny_out": ["0.0.0.0/0"]}), "sandbox allow"),
+    "update_network": (lambda sdk, sandbox: sandbox.update_network({"allow_out": ["example.com"]}), "sandbox allow"),
     "set_paused_retention": (lambda sdk, sandbox: sandbox.set_paused_retention(3600), "--session-retention"),
     "paused_retention": (lambda sdk, _: sdk.Sandbox.create(lifecycle={"paused_retention": 3600}), "--session-retention"),
     "cpu_count": (lambda sdk, _: sdk.Sandbox.create(cpu_count=8), "maxCPU"),

@@ -38,9 +38,16 @@ type connected struct {
 	*framework.Egress
 }
 
-// connectedWorld has the sandboxes both and files. The Connection tracker is inspected and has the token, and files is passed through.
+// connectedWorld has the sandboxes both, files and tools, which is like both with a tool server. The Connection tracker
+// is inspected and has the token, and files is passed through.
 func connectedWorld(t *testing.T) *world {
-	w := newWorld(t, map[string]change{"both": framework.Requires("tracker", "files"), "files": framework.Requires("files")})
+	w := newWorld(t, map[string]change{
+		"both": framework.Requires("tracker", "files"), "files": framework.Requires("files"),
+		"tools": func(s *v1alpha1.SandboxClassSpec) {
+			withToolServer(s)
+			framework.Requires("tracker", "files")(s)
+		},
+	})
 	inspected, passed := shared.tracker.Connection(w.namespace), shared.tracker.Connection(w.namespace)
 	inspected.Spec.Hosts = append(inspected.Spec.Hosts, "*"+dynamic)
 	inspected.Spec.Requests = []v1alpha1.RequestRule{{Methods: []string{"GET", "POST"}, Paths: []string{"/public/*"}, WebSocket: true}}
@@ -52,7 +59,11 @@ func connectedWorld(t *testing.T) *world {
 // connected returns once the network plugin and both replicas know the sandbox, so that no attack fails for another reason than the right one.
 func (w *world) connected(name, session string) *connected {
 	s := w.bound(name, session)
-	egress, err := w.EgressOf(w.t.Context(), s.pod, "attacker")
+	program := "attacker"
+	if name == "tools" {
+		program = "sandbox-tools"
+	}
+	egress, err := w.EgressOf(w.t.Context(), s.pod, program)
 	require.NoError(w.t, err)
 	for i := range egress.Replicas {
 		framework.Eventually(w.t, enforced, "each replica answers", func(context.Context) (string, error) {

@@ -20,6 +20,9 @@ type ClaimReferenceApplyConfiguration struct {
 	Name *string `json:"name,omitempty"`
 	// uid distinguishes the claim from a later one of the same name.
 	UID *types.UID `json:"uid,omitempty"`
+	// hasHosts is true if the claim had a list of hosts when it was bound. The pod then reaches no host until
+	// status.hosts is set.
+	HasHosts *bool `json:"hasHosts,omitempty"`
 }
 
 // ClaimReferenceApplyConfiguration constructs a declarative configuration of the ClaimReference type for use with
@@ -49,5 +52,13 @@ func (b *ClaimReferenceApplyConfiguration) WithName(value string) *ClaimReferenc
 // If called multiple times, the UID field is set to the value of the last call.
 func (b *ClaimReferenceApplyConfiguration) WithUID(value types.UID) *ClaimReferenceApplyConfiguration {
 	b.UID = &value
+	return b
+}
+
+// WithHasHosts sets the HasHosts field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the HasHosts field is set to the value of the last call.
+func (b *ClaimReferenceApplyConfiguration) WithHasHosts(value bool) *ClaimReferenceApplyConfiguration {
+	b.HasHosts = &value
 	return b
 }

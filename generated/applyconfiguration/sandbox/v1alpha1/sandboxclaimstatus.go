@@ -59,6 +59,9 @@ type SandboxClaimStatusApplyConfiguration struct {
 	SnapshotRef *SnapshotReferenceApplyConfiguration `json:"snapshotRef,omitempty"`
 	// variables are the sandbox's own environment variables, encrypted with the server's key.
 	Variables *SealedVariablesApplyConfiguration `json:"variables,omitempty"`
+	// hosts is the current list of hosts, which takes precedence over spec.settings.hosts. If it is unset, the sandbox
+	// reaches all that its Connections allow.
+	Hosts *HostsStatusApplyConfiguration `json:"hosts,omitempty"`
 	// wait is the lease held by an acquire that is waiting for the claim or is expected to retry. A Queued claim is deleted when
 	// its lease expires. A claim without a lease stays queued.
 	Wait *WaitLeaseApplyConfiguration `json:"wait,omitempty"`
@@ -248,6 +251,14 @@ func (b *SandboxClaimStatusApplyConfiguration) WithSnapshotRef(value *SnapshotRe
 // If called multiple times, the Variables field is set to the value of the last call.
 func (b *SandboxClaimStatusApplyConfiguration) WithVariables(value *SealedVariablesApplyConfiguration) *SandboxClaimStatusApplyConfiguration {
 	b.Variables = value
+	return b
+}
+
+// WithHosts sets the Hosts field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Hosts field is set to the value of the last call.
+func (b *SandboxClaimStatusApplyConfiguration) WithHosts(value *HostsStatusApplyConfiguration) *SandboxClaimStatusApplyConfiguration {
+	b.Hosts = value
 	return b
 }
 

@@ -49,6 +49,10 @@ type SandboxSettingsApplyConfiguration struct {
 	// sharedMemory is the size of /dev/shm, whose content counts against the memory limit. The class must have fullRoot.
 	// A fork inherits it, and a snapshot does not.
 	SharedMemory *resource.Quantity `json:"sharedMemory,omitempty"`
+	// hosts limits the sandbox to some of the hosts of its Connections, from before its first command. The class must
+	// have toolServer, and allow neither DNS nor Services. sandboxclaims/hosts replaces the list. A repeated acquire
+	// may give the first list or the current one, and keeps the current one.
+	Hosts *AllowedHostsApplyConfiguration `json:"hosts,omitempty"`
 }
 
 // SandboxSettingsApplyConfiguration constructs a declarative configuration of the SandboxSettings type for use with
@@ -170,5 +174,13 @@ func (b *SandboxSettingsApplyConfiguration) WithSnapshot(value string) *SandboxS
 // If called multiple times, the SharedMemory field is set to the value of the last call.
 func (b *SandboxSettingsApplyConfiguration) WithSharedMemory(value resource.Quantity) *SandboxSettingsApplyConfiguration {
 	b.SharedMemory = &value
+	return b
+}
+
+// WithHosts sets the Hosts field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Hosts field is set to the value of the last call.
+func (b *SandboxSettingsApplyConfiguration) WithHosts(value *AllowedHostsApplyConfiguration) *SandboxSettingsApplyConfiguration {
+	b.Hosts = value
 	return b
 }

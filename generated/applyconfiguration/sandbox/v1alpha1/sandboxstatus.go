@@ -36,6 +36,8 @@ type SandboxStatusApplyConfiguration struct {
 	PodIPs []string `json:"podIPs,omitempty"`
 	// egressAddress is the address at which its pod expects the egress proxy; unset if it has no Connections.
 	EgressAddress *string `json:"egressAddress,omitempty"`
+	// hosts is the claim's list of hosts, as the egress proxy gets it. It is confirmed again for each new pod.
+	Hosts *HostsStatusApplyConfiguration `json:"hosts,omitempty"`
 	// readyAt is when it was first Ready; unset if it never was. A reuse resets it.
 	ReadyAt *v1.MicroTime `json:"readyAt,omitempty"`
 	// restarts is how many times the current pod's container has been restarted. It is unset until that pod has been ready.
@@ -136,6 +138,14 @@ func (b *SandboxStatusApplyConfiguration) WithPodIPs(values ...string) *SandboxS
 // If called multiple times, the EgressAddress field is set to the value of the last call.
 func (b *SandboxStatusApplyConfiguration) WithEgressAddress(value string) *SandboxStatusApplyConfiguration {
 	b.EgressAddress = &value
+	return b
+}
+
+// WithHosts sets the Hosts field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Hosts field is set to the value of the last call.
+func (b *SandboxStatusApplyConfiguration) WithHosts(value *HostsStatusApplyConfiguration) *SandboxStatusApplyConfiguration {
+	b.Hosts = value
 	return b
 }
 

@@ -91,5 +91,5 @@ func classFor(ctx context.Context, c *cluster.Client,
 	if err := c.Get(ctx, ref.Name, object); err != nil {
 		return nil, client.IgnoreNotFound(err)
 	}
-	return lifecycle.WithSettings(spec, lifecycle.SettingsOf(&claim.Spec)), nil
+	return lifecycle.WithSettings(spec, lifecycle.CurrentSettings(claim)), nil
 }

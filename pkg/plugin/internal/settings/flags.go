@@ -16,7 +16,7 @@ import (
 
 // Flags are the flags that become the settings of an acquire or a build.
 type Flags struct {
-	env                      []string
+	env, hosts               []string
 	image, cpu, memory, disk string
 	Snapshot                 string
 	noNetwork                bool
@@ -31,6 +31,8 @@ func (s *Flags) AddFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.image, "image", "", "Use this image"+ifAllowed)
 	flags.StringVar(&s.Snapshot, "snapshot", "",
 		"Start with the files and the image of the snapshot with this `NAME` or ID")
+	flags.StringSliceVar(&s.hosts, "hosts", nil,
+		"Let the sandbox reach only these `HOSTS` of its Connections, separated by commas")
 	s.AddSizeFlags(flags)
 }
 
@@ -50,6 +52,9 @@ func (s *Flags) Parse(flags *pflag.FlagSet) (*v1alpha1.SandboxSettings, error) {
 		return nil, errors.New("--snapshot is empty: give a name or an ID that kubectl sandbox snapshots lists")
 	}
 	out := &v1alpha1.SandboxSettings{Image: s.image, NoNetwork: s.noNetwork, Snapshot: s.Snapshot}
+	if flags.Changed("hosts") {
+		out.Hosts = &v1alpha1.AllowedHosts{Allow: s.hosts}
+	}
 	var envErr, imageErr, cpuErr, memoryErr, diskErr error
 	out.Variables, envErr = ParseVariables("--env", s.env)
 	if flags.Changed("image") {

@@ -4,6 +4,7 @@
 package acquire
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -186,6 +187,7 @@ func (r *REST) begin(ctx context.Context, owner *omniav1alpha1.AgentRuntime, nam
 			waitSeconds:     min(ptr.Deref(spec.WaitSeconds, v1alpha1.MaxWaitSeconds), v1alpha1.MaxWaitSeconds),
 			keepWaiting:     spec.KeepWaiting,
 			fork:            spec.Fork,
+			asksForHosts:    asked.Hosts != nil,
 			options:         options,
 			dryRun:          dryrun.IsDryRun(options.DryRun),
 		},
@@ -247,11 +249,12 @@ func (a *acquisition) answerWith(ctx context.Context, claim *sandbox.SandboxClai
 	if a.req.dryRun || status.Phase != sandbox.PhaseBound {
 		return status, nil
 	}
+	if hosts := claim.Status.Hosts; a.req.asksForHosts && hosts != nil && !hosts.InForce { // it has just been replaced
+		why := cmp.Or(hosts.Message, lifecycle.HostsUnconfirmedMessage)
+		return stillPending(status, v1alpha1.ReasonWaitingForEgressProxy, why), nil
+	}
 	if err := a.variables.Deliver(ctx, claim); err != nil {
-		status.Phase, status.Addresses = sandbox.PhasePending, nil
-		status.Reason, status.Message = v1alpha1.ReasonAwaitingVariables, err.Error()
-		status.RetryAfterSeconds = claims.RetryAfterSeconds
-		return status, nil //nolint:nilerr // the caller asks again
+		return stillPending(status, v1alpha1.ReasonAwaitingVariables, err.Error()), nil //nolint:nilerr // it asks again
 	}
 	a.offerReuse(ctx, claim, &status)
 	if a.req.issueToken {
@@ -271,16 +274,26 @@ func (a *acquisition) answerWith(ctx context.Context, claim *sandbox.SandboxClai
 	return status, err
 }
 
+// stillPending has the caller ask again for a claim that is Bound.
+func stillPending(status sandbox.SandboxAcquireStatus, reason, message string) sandbox.SandboxAcquireStatus {
+	status.Phase, status.Addresses = sandbox.PhasePending, nil
+	status.Reason, status.Message = reason, message
+	status.RetryAfterSeconds = claims.RetryAfterSeconds
+	return status
+}
+
 func answer(claim *sandbox.SandboxClaim, created bool) sandbox.SandboxAcquireStatus {
 	status := sandbox.SandboxAcquireStatus{
 		ClaimName: claim.Name, ClaimUID: claim.UID, Phase: claim.Status.Phase, Created: created, WokenAt: claim.Status.WokenAt,
 		LastDisruption: claim.Status.LastDisruption,
 	}
-	spec := &claims.Versioned(claim).Spec
-	if mount := sandbox.SandboxMount(spec.Mounted()); claims.NotScratch(mount) {
+	versioned := claims.Versioned(claim)
+	if mount := sandbox.SandboxMount(versioned.Spec.Mounted()); claims.NotScratch(mount) {
 		status.Mount = &mount
 	}
-	status.Settings = (*sandbox.SandboxSettings)(spec.Settings.ToConfirm())
+	if confirmed := new(lifecycle.CurrentSettings(versioned)).ToConfirm(); confirmed != nil {
+		status.Settings = convert.With(confirmed, v1alpha1.Convert_v1alpha1_SandboxSettings_To_sandbox_SandboxSettings)
+	}
 	ready := v1alpha1.ReadyCondition(claim.Status.Conditions)
 	status.Reason, status.Message = ready.Reason, ready.Message
 	switch {

@@ -35,6 +35,7 @@ type acquireRequest struct {
 	waitSeconds     int32
 	keepWaiting     bool
 	fork            bool
+	asksForHosts    bool
 	uid             types.UID // empty if any claim of the handle will do
 	replaces        types.UID // of a Failed claim that the caller wants replaced
 	keepSuspended   bool
@@ -62,6 +63,9 @@ type terms struct {
 	requestedBy *sandbox.RequestedBy
 	settings    v1alpha1.SandboxSettings
 	snapshot    *v1alpha1.SnapshotReference // what settings.snapshot means; nil until that is known
+	// inheritedHosts is the current list of a predecessor or a fork's origin. It takes precedence over settings.hosts,
+	// and is not checked again.
+	inheritedHosts *v1alpha1.AllowedHosts
 }
 
 // history is what the call has done so far.

@@ -56,6 +56,11 @@ func (a *acquisition) bind(ctx context.Context, fresh *sandbox.SandboxClaim, ver
 	case want == nil:
 		return nil, nil, refusal.New(metav1.StatusReason(verdict.Reason), a.req.name, "%s", verdict.Message)
 	}
+	if a.terms.inheritedHosts == nil {
+		if why := lifecycle.HostsRefusal(class, asked.Settings, want.Egress, env.Connections); why != "" {
+			return nil, nil, refusal.New(v1alpha1.StatusReasonHostsNotPermitted, a.req.name, "%s", why)
+		}
+	}
 	for _, binding := range asked.Connections {
 		fresh.Spec.Connections = append(fresh.Spec.Connections, sandbox.ConnectionBinding(binding))
 	}

@@ -118,7 +118,9 @@ func (a *acquisition) prepare(ctx context.Context, search *search, fresh *sandbo
 		free: free, want: read.want}
 	if free != nil {
 		out.also = func(ctx context.Context, claim *sandbox.SandboxClaim) error {
-			return a.free.Bind(ctx, free, sandbox.ClaimReference{Kind: v1alpha1.SandboxClaimKind, Name: claim.Name, UID: claim.UID})
+			return a.free.Bind(ctx, free, sandbox.ClaimReference{
+				Kind: v1alpha1.SandboxClaimKind, Name: claim.Name, UID: claim.UID, HasHosts: fresh.Status.Hosts != nil,
+			})
 		}
 	}
 	return out, nil
@@ -127,6 +129,7 @@ func (a *acquisition) prepare(ctx context.Context, search *search, fresh *sandbo
 // createOnce creates the claim in its transaction.
 func (a *acquisition) createOnce(ctx context.Context, fresh *sandbox.SandboxClaim, with transaction) (_ *sandbox.SandboxClaim, err error) {
 	from := claims.Origin{Replaces: a.history.replaces, Sandbox: with.free, Lifetime: a.req.lifetime}
+	from.Hosts = fresh.Status.Hosts.DeepCopy()
 	from.Variables = (*sandbox.SealedVariables)(a.keys().SealVariables(a.terms.settings.Variables, fresh.Namespace,
 		fresh.Name))
 	var class *v1alpha1.SandboxClassSpec

@@ -35,6 +35,7 @@ func (a *acquisition) resolveSnapshot(ctx context.Context) error {
 		if settings, err = a.settingsOfOrigin(ctx, snapshot); err != nil {
 			return err
 		}
+		a.terms.inheritedHosts = settings.Hosts
 	}
 	settings, contradiction := lifecycle.WithSnapshot(settings, snapshot)
 	if contradiction != "" {
@@ -57,7 +58,7 @@ func (a *acquisition) settingsOfOrigin(ctx context.Context,
 		return v1alpha1.SandboxSettings{}, refusal.New(v1alpha1.StatusReasonSandboxEnded, a.req.name,
 			"the sandbox to fork has ended, and its settings with it: start from snapshot %s without fork", snapshot.Name)
 	}
-	settings := lifecycle.SettingsOf(&claims.Versioned(origin).Spec)
+	settings := lifecycle.CurrentSettings(claims.Versioned(origin))
 	settings.Snapshot = a.terms.settings.Snapshot
 	if settings.Variables, err = a.variables.Open(origin); err != nil {
 		return settings, refusal.New(v1alpha1.StatusReasonSandboxFailed, a.req.name,

@@ -63,13 +63,21 @@ func (a *acquisition) withdrawImage(ctx context.Context, claim *sandbox.SandboxC
 
 // adoptSettings refuses an existing claim that lacks what the call asks for. Then it takes over the claim's settings, for a replacement.
 func (a *acquisition) adoptSettings(claim *sandbox.SandboxClaim) error {
-	has := lifecycle.SettingsOf(&claims.Versioned(claim).Spec)
+	versioned := claims.Versioned(claim)
+	has := lifecycle.SettingsOf(&versioned.Spec)
 	var err error
 	has.Variables, err = a.variables.Open(claim)
 	if err != nil { // their delivery reports it, and a replacement has what the call asks for
 		has.Variables = a.terms.settings.Variables
 	}
-	if setting := lifecycle.DifferingSetting(a.terms.settings, has); setting != "" {
+	asked := a.terms.settings
+	if !a.terms.acceptsHosts(has.Hosts, versioned.Hosts()) {
+		return refusal.New(v1alpha1.StatusReasonDeclarationMismatch, claim.Name,
+			"sandbox %s already exists with different settings.hosts, which an acquire does not change: "+
+				"leave them out and then set its hosts, or use a new session", claim.Name)
+	}
+	asked.Hosts = nil
+	if setting := lifecycle.DifferingSetting(asked, has); setting != "" {
 		return refusal.New(v1alpha1.StatusReasonDeclarationMismatch, claim.Name,
 			"sandbox %s already exists with different settings.%s, which cannot be changed after creation: "+
 				"leave them out, or use a new session", claim.Name, setting)
@@ -77,4 +85,13 @@ func (a *acquisition) adoptSettings(claim *sandbox.SandboxClaim) error {
 	a.terms.settings = has
 	a.terms.snapshot = (*v1alpha1.SnapshotReference)(claim.Spec.SnapshotRef)
 	return nil
+}
+
+// acceptsHosts reports whether the call may have a claim with this first and this current list.
+func (t terms) acceptsHosts(first, current *v1alpha1.AllowedHosts) bool {
+	if t.inheritedHosts != nil { // another call has created the successor of the claim that this one found
+		return t.inheritedHosts.Same(current)
+	}
+	asked := t.settings.Hosts
+	return asked == nil || asked.Same(first) || asked.Same(current)
 }

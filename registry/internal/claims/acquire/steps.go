@@ -91,6 +91,7 @@ func (a *acquisition) observe(ctx context.Context, watched *sandbox.SandboxClaim
 	if a.history.seen != claim.UID {
 		err = a.adoptSettings(claim)
 	}
+	a.terms.inheritedHosts = facts.Claim.Hosts()
 	a.adopt(facts.Claim)
 	return claim, facts, err
 }
@@ -252,5 +253,8 @@ func (a *acquisition) newClaim() *sandbox.SandboxClaim {
 		},
 	}
 	lifecycle.SetSettings(&claim.Spec, a.terms.settings)
+	if hosts := cmp.Or(a.terms.inheritedHosts, a.terms.settings.Hosts); hosts != nil {
+		claim.Status.Hosts = &v1alpha1.HostsStatus{AllowedHosts: *hosts, Generation: 1}
+	}
 	return claims.Internal(claim)
 }

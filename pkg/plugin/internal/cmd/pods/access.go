@@ -14,6 +14,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/explain"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cli"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/kubectl"
@@ -103,7 +104,10 @@ func (a *podAccess) awaitToolServer(ctx context.Context, claim *v1alpha1.Sandbox
 				"See kubectl sandbox why %[1]s -n %[3]s",
 				claim.Name, explain.Progress(explain.Facts{Claim: claim}), a.cluster.Namespace)
 		}
-		if !hostobjects.ProbesToolServer(&s.Spec.Class) || s.Status.Phase == v1alpha1.SandboxReady {
+		isReady := !hostobjects.ProbesToolServer(&s.Spec.Class) || s.Status.Phase == v1alpha1.SandboxReady
+		if awaitsHosts(claim, s) && isReady {
+			ready.Reason, ready.Message = v1alpha1.ReasonWaitingForEgressProxy, lifecycle.HostsUnconfirmedMessage
+		} else if isReady {
 			return s, nil
 		}
 		if s.Status.Phase == v1alpha1.SandboxFailed || a.cluster.Clock.Since(began) >= toolServerTimeout {
@@ -116,6 +120,12 @@ func (a *podAccess) awaitToolServer(ctx context.Context, claim *v1alpha1.Sandbox
 			return nil, err
 		}
 	}
+}
+
+// awaitsHosts reports whether a Sandbox, such as one from a pool, has yet to get the list that its claim starts with.
+func awaitsHosts(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) bool {
+	isConfirmed := s.Spec.Egress == nil || s.Status.Hosts != nil && s.Status.Hosts.InForce
+	return claim.Hosts() != nil && claim.Status.Phase != v1alpha1.PhaseBound && !isConfirmed
 }
 
 // touch is not cancelled with ctx: the server could still carry it out, and so withdraw a release that follows.

@@ -47,6 +47,7 @@ type SandboxClaimInterface interface {
 	Search(ctx context.Context, sandboxClaimName string, sandboxSearch *sandboxv1alpha1.SandboxSearch, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxSearch, error)
 	Preview(ctx context.Context, sandboxClaimName string, sandboxPreview *sandboxv1alpha1.SandboxPreview, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxPreview, error)
 	Snapshot(ctx context.Context, sandboxClaimName string, snapshotTake *sandboxv1alpha1.SnapshotTake, opts v1.CreateOptions) (*sandboxv1alpha1.SnapshotTake, error)
+	SetHosts(ctx context.Context, sandboxClaimName string, sandboxHosts *sandboxv1alpha1.SandboxHosts, opts v1.CreateOptions) (*sandboxv1alpha1.SandboxHosts, error)
 
 	SandboxClaimExpansion
 }
@@ -200,6 +201,21 @@ func (c *sandboxClaims) Snapshot(ctx context.Context, sandboxClaimName string, s
 		SubResource("snapshot").
 		VersionedParams(&opts, scheme.ParameterCodec).
 		Body(snapshotTake).
+		Do(ctx).
+		Into(result)
+	return
+}
+
+// SetHosts takes the representation of a sandboxHosts and creates it.  Returns the server's representation of the sandboxHosts, and an error, if there is any.
+func (c *sandboxClaims) SetHosts(ctx context.Context, sandboxClaimName string, sandboxHosts *sandboxv1alpha1.SandboxHosts, opts v1.CreateOptions) (result *sandboxv1alpha1.SandboxHosts, err error) {
+	result = &sandboxv1alpha1.SandboxHosts{}
+	err = c.GetClient().Post().
+		Namespace(c.GetNamespace()).
+		Resource("sandboxclaims").
+		Name(sandboxClaimName).
+		SubResource("hosts").
+		VersionedParams(&opts, scheme.ParameterCodec).
+		Body(sandboxHosts).
 		Do(ctx).
 		Into(result)
 	return

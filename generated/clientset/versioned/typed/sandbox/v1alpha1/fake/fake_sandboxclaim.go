@@ -150,3 +150,15 @@ func (c *fakeSandboxClaims) Snapshot(ctx context.Context, sandboxClaimName strin
 	}
 	return obj.(*v1alpha1.SnapshotTake), err
 }
+
+// SetHosts takes the representation of a sandboxHosts and creates it.  Returns the server's representation of the sandboxHosts, and an error, if there is any.
+func (c *fakeSandboxClaims) SetHosts(ctx context.Context, sandboxClaimName string, sandboxHosts *v1alpha1.SandboxHosts, opts v1.CreateOptions) (result *v1alpha1.SandboxHosts, err error) {
+	emptyResult := &v1alpha1.SandboxHosts{}
+	obj, err := c.Fake.
+		Invokes(testing.NewCreateSubresourceActionWithOptions(c.Resource(), sandboxClaimName, "hosts", c.Namespace(), sandboxHosts, opts), emptyResult)
+
+	if obj == nil {
+		return emptyResult, err
+	}
+	return obj.(*v1alpha1.SandboxHosts), err
+}

@@ -1,0 +1,42 @@
+package rules
+
+import (
+	"net/netip"
+	"slices"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
+)
+
+// ListedSource is a sandbox with a list of hosts.
+type ListedSource struct {
+	Source
+	// ListID differs for each claim, and for each list that a claim has had.
+	ListID string   `json:"listID"`
+	Hosts  []string `json:"hosts,omitempty"`
+	// AllHosts allows what the Connections do, in place of Hosts.
+	AllHosts bool `json:"allHosts,omitempty"`
+}
+
+// Source returns the sandbox that may use the proxy from an address.
+func (s *Set) Source(from netip.Addr) (Source, bool) {
+	if listed, found := s.Listed[from]; found {
+		return listed.Source, true
+	}
+	source, found := s.Sources[from]
+	return source, found
+}
+
+// CheckList refuses a host that the list of the sandbox at an address leaves out.
+func (s *Set) CheckList(from netip.Addr, host string) error {
+	if listed, found := s.Listed[from]; found && !listed.AllHosts && !patterns.Covers(listed.Hosts, host) {
+		return HostNotListed.Refuse("%s is not in this sandbox's list of hosts: ask for it to be added", host)
+	}
+	return nil
+}
+
+// AllowsAnyOf reports whether a Connection allows a host, or some of the hosts of a wildcard.
+func (s *Set) AllowsAnyOf(pattern string) bool {
+	return slices.ContainsFunc(s.Connections, func(c Connection) bool {
+		return c.covers(pattern) || len(patterns.Common(c.Hosts, []string{pattern})) > 0
+	})
+}
