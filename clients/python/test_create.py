@@ -105,7 +105,7 @@ class CreateTest(unittest.TestCase):
         wrong = {
             "image": ["", "a b", 1], "cpu": [0, -1, "two", "0.1m", True, math.nan, math.inf], "network": ["none", None],
             "memory": [0, "2GB", "512", "512m", " 1Gi", "1e999999999"], "disk": ["-1Gi", 0.5, b"1Gi"],
-            "fail_on_loss": ["yes"], "on_progress": ["print"],
+            "fail_on_loss": ["yes"], "on_progress": ["print"], "hosts": ["example.com", "", [1], False],
         }
         for option, values in wrong.items():
             for value in values:
@@ -126,6 +126,25 @@ class CreateTest(unittest.TestCase):
                     with self.assertRaisesRegex(SandboxError, f"did not confirm {option}"):
                         self.create(ok(settings={**CONFIRMED, name: other}), **CHOICES)
                     self.assertEqual(self.routes(), ["/api/acquire", "/api/end"])
+
+    def test_an_empty_list_of_hosts_is_sent_and_must_be_confirmed(self):
+        self.assertRaisesRegex(SandboxError, "did not confirm hosts", self.create, ok(), hosts=[])
+        self.create(ok(settings={"hosts": {}}), hosts=[])
+        self.assertEqual(self.body(0)["settings"]["hosts"], {"allow": []})
+
+    def test_after_set_hosts_no_call_goes_to_a_later_sandbox_with_other_hosts(self):
+        sandbox = self.create()
+        self.script(ok(claimUID="a"), ok(claimUID="a"))
+        sandbox.set_hosts(None)
+        sandbox.set_hosts([])
+        self.assertEqual([self.body(0), self.body(1)], [{"allow": ["*"]}, {"allow": []}])
+        self.assertTrue(sandbox.mcp_url.endswith("?mustExist=true"))
+        wider = {"hosts": {"allow": ["example.com"]}}
+        for settings in (None, wider):
+            self.script(ok(token="t", claimUID="b", settings=settings))
+            self.assertRaisesRegex(Ended, "other hosts", sandbox.commands.run, "true")
+        self.script(ok(token="t", claimUID="a", settings=wider), events(START, END))
+        self.assertEqual(sandbox.commands.run("true").exit_code, 0, "somebody else may change the list")
 
     def test_the_sandbox_of_a_named_session_is_never_ended(self):
         self.assertRaisesRegex(SandboxError, "did not confirm network", self.create, ok(), session="s", network=False)

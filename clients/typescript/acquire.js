@@ -2,7 +2,7 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { retry, within } from "./attempts.js";
-import { unconfirmed } from "./choices.js";
+import { hostsIn, unconfirmed } from "./choices.js";
 import { Ended, SandboxError } from "./errors.js";
 import { lacksRoute } from "./front.js";
 import * as gateway from "./gateway.js";
@@ -44,6 +44,7 @@ export class Acquisition {
     const answer = await this.#wait.repeat((signal) => this.#poll(body, signal));
     const option = unconfirmed(this.#front.choices, answer);
     if (option) throw notConfirmed(option);
+    if (answer?.settings?.hosts) this.#front.hosts = { claimUID: answer.claimUID, allow: hostsIn(answer) };
     if (!body) {
       await this.connect(this.#front.url);
     } else if (!answer) {

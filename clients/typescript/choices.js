@@ -2,6 +2,8 @@
 import { wrongOption } from "./options.js";
 
 export const mib = 2 ** 20;
+/** In a list of hosts, this allows all that the Connections do. */
+export const allHosts = "*";
 const quantityPattern = /^(\d+\.?\d*|\.\d+)(?:([eE][-+]?\d{1,2})|([KMGTPE]i|[numkMGTPE])?)$/;
 /** @type {Record<string, number>} */
 const factors = Object.fromEntries([
@@ -11,7 +13,7 @@ const factors = Object.fromEntries([
 
 /**
  * @typedef {{image?: string, cpu?: string, memory?: string, disk?: string, noNetwork?: true,
- *   sharedMemory?: string, snapshot?: string}} Choices
+ *   sharedMemory?: string, snapshot?: string, hosts?: {allow: string[]}}} Choices
  */
 
 /** Returns the value of a Kubernetes quantity such as "500m" or "2Gi", or NaN if it is not one. @param {unknown} text */
@@ -29,7 +31,7 @@ export function amount(text) {
  * @param {import("./index.js").Settings} options
  * @returns {Choices}
  */
-export function choicesOf({ image, cpu, memory, disk, sharedMemory, network = true }) {
+export function choicesOf({ image, cpu, memory, disk, sharedMemory, network = true, hosts }) {
   if (image !== undefined && !(typeof image === "string" && /^\S+$/.test(image))) {
     throw wrongOption("image", image, 'a reference such as "registry.example.com/team/app:1"');
   }
@@ -41,7 +43,31 @@ export function choicesOf({ image, cpu, memory, disk, sharedMemory, network = tr
     ...(disk !== undefined && { disk: sizeOf("disk", disk) }),
     ...(sharedMemory !== undefined && { sharedMemory: sizeOf("sharedMemory", sharedMemory) }),
     ...(!network && { noNetwork: true }),
+    ...(hosts !== undefined && { hosts: hostList(hosts) }),
   };
+}
+
+/** @param {readonly string[]} hosts */
+export function hostList(hosts) {
+  if (Array.isArray(hosts) && hosts.every((host) => typeof host === "string")) return { allow: [...hosts] };
+  throw wrongOption("hosts", hosts, 'an array of names, such as ["api.example.com"]');
+}
+
+/**
+ * Returns the current list of hosts in the answer to an acquire, or in a sandbox's description.
+ * @param {any} answer @returns {string[]}
+ */
+export const hostsIn = (answer) => (answer.settings?.hosts ? (answer.settings.hosts.allow ?? []) : [allHosts]);
+
+/** @typedef {{claimUID: string, allow: string[]}} KnownHosts */
+
+/**
+ * Others may replace a claim's list of hosts, but a later claim of the session must have the same.
+ * @param {KnownHosts} known @param {any} answer
+ */
+export function acceptsHosts(known, answer) {
+  const [had, has] = [known.allow, hostsIn(answer)].map((hosts) => [...new Set(hosts)].sort().join());
+  return answer.claimUID === known.claimUID || had === has;
 }
 
 /**
@@ -51,6 +77,7 @@ export function choicesOf({ image, cpu, memory, disk, sharedMemory, network = tr
 export function unconfirmed(choices, answer) {
   for (const [name, value] of Object.entries(choices)) {
     const confirmed = answer?.settings?.[name];
+    if (name === "hosts" && confirmed) continue; // The list itself may have been replaced since.
     // Kubernetes rewrites a quantity in its shortest form, and may round it up to a thousandth.
     const isQuantity = ["cpu", "memory", "disk", "sharedMemory"].includes(name);
     const same = isQuantity ? Math.abs(amount(confirmed) - amount(value)) < 0.00099 : confirmed === value;

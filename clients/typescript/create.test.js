@@ -54,7 +54,7 @@ test("a wrong option is named before any request", async () => {
   const wrong = {
     image: ["", "a b", 1], cpu: [0, -1, "two", "0.1m", true, NaN, Infinity], network: ["none", null],
     memory: [0, "2GB", "512", "512m", " 1Gi", "1e999999999"], disk: ["-1Gi", 0.5, null], sharedMemory: ["64"],
-    failOnLoss: ["yes"], onProgress: ["log"],
+    failOnLoss: ["yes"], onProgress: ["log"], hosts: ["example.com", [1], null],
   };
   for (const [option, values] of Object.entries(wrong)) {
     for (const value of values) {
@@ -69,6 +69,29 @@ test("a quantity may be confirmed in another form", async () => {
   assert.deepEqual(bodies()[0].settings, { ...confirmed, memory: "2048Mi", disk: "0.5Gi" });
   assert.match(sandbox.mcpUrl, /\?mustExist=true$/);
   await create({ cpu: "0.3", memory: "1.1Gi" }, ok({ settings: { cpu: "300m", memory: "1181116006400m" } }));
+});
+
+test("an empty list of hosts is sent, and must be confirmed", async () => {
+  await assert.rejects(create({ hosts: [] }, ok()), /did not confirm hosts/);
+  await create({ hosts: [] }, ok({ settings: { hosts: {} } }));
+  assert.deepEqual(bodies()[0].settings, { hosts: { allow: [] } });
+});
+
+test("after setHosts, no call goes to a later sandbox with other hosts", async () => {
+  const sandbox = await create({});
+  script(ok({ claimUID: "a" }), ok({ claimUID: "a" }));
+  await assert.rejects(sandbox.setHosts(), TypeError);
+  await sandbox.setHosts(null);
+  await sandbox.setHosts([]);
+  assert.deepEqual(bodies(), [{ allow: ["*"] }, { allow: [] }]);
+  assert.match(sandbox.mcpUrl, /\?mustExist=true$/);
+  const wider = { hosts: { allow: ["example.com"] } };
+  for (const settings of [undefined, wider]) {
+    script(ok({ token: "t", claimUID: "b", settings }));
+    await assert.rejects(sandbox.commands.run("true", { user: "root" }), { name: "Ended", message: /other hosts/ });
+  }
+  script(ok({ token: "t", claimUID: "a", settings: wider }), events([start, end]));
+  assert.equal((await sandbox.commands.run("true")).exitCode, 0, "somebody else may change the list");
 });
 
 test("a setting that is not confirmed fails, and ends the sandbox of a random session", async () => {

@@ -1,6 +1,6 @@
 // The gateway's routes beside MCP: its API for one sandbox, and the streams that the sandbox's own token opens.
 import { retry } from "./attempts.js";
-import { unconfirmed } from "./choices.js";
+import { acceptsHosts, unconfirmed } from "./choices.js";
 import { Ended, Interrupted, Lost, SandboxError, ToolError } from "./errors.js";
 import { call, errorFor, errorText, interrupted, mustExist, optional, statusError } from "./gateway.js";
 import { wrongOption } from "./options.js";
@@ -197,6 +197,8 @@ export class Front {
   #user;
   /** A sandbox without these settings is not this one. @type {import("./choices.js").Choices} */
   choices = {};
+  /** @type {import("./choices.js").KnownHosts | undefined} */
+  hosts;
   /** If it is set, only this start of the tool server serves requests. @type {string | undefined} */
   bootId;
   failOnLoss = false;
@@ -237,6 +239,7 @@ export class Front {
     const front = new Front(this.url, this.transport);
     front.#grants = this.#grants;
     front.choices = this.choices;
+    front.hosts = this.hosts;
     front.bootId = this.bootId;
     front.failOnLoss = this.failOnLoss;
     return front;
@@ -304,7 +307,7 @@ export class Front {
    * @param {AbortSignal} [signal]
    */
   async checkUnchanged(signal, { resume = true } = {}) {
-    if (Object.keys(this.choices).length) {
+    if (Object.keys(this.choices).length || this.hosts) {
       if (resume) await this.#acquire({}, signal);
       else this.#confirm(await this.api("info", {}, { signal }));
     }
@@ -352,6 +355,9 @@ export class Front {
 
   /** @param {any} answer */
   #confirm(answer) {
+    if (this.hosts && !acceptsHosts(this.hosts, answer)) {
+      throw new Ended("the session has a new sandbox with other hosts: create a new sandbox", "SandboxEnded");
+    }
     const option = unconfirmed(this.choices, answer);
     if (!option) return answer;
     const message = `the session's sandbox no longer has the ${option} setting that this one was created with`;

@@ -20,7 +20,7 @@ const errorClasses = [
   [Limit, /^(Max.*|TooManyRequests)$/],
   [Ended, /^(SandboxEnded|SandboxFailed)$/],
   [Forbidden, /^(Forbidden|Unauthorized|DelegationRefused|MountNotGranted|MountNotPermitted|SandboxesDisabled)$/],
-  [Forbidden, /^(SettingNotPermitted|FullRootNotAllowed|ProjectProtected)$/],
+  [Forbidden, /^(SettingNotPermitted|FullRootNotAllowed|ProjectProtected|HostsNotPermitted)$/],
   [ImageNotFound, /^ImageNotFound$/],
   [SnapshotNotFound, /^SnapshotNotFound$/],
   [SnapshotFailed, /^SuspensionFailed$/],

@@ -26,6 +26,7 @@ export { CodeContexts } from "./code.js";
  * @property {number | string} [disk] A number of MiB, or a quantity such as "10Gi".
  * @property {number | string} [sharedMemory] The size of /dev/shm, given like memory. It needs a class with fullRoot.
  * @property {boolean} [network] false gives up the network of the class.
+ * @property {readonly string[]} [hosts] It limits the sandbox to these hosts from the start, as setHosts does later.
  * @property {string | Snapshot} [snapshot] The sandbox starts with its files and image. A string is a name or an ID.
  */
 /**
@@ -120,6 +121,7 @@ export { CodeContexts } from "./code.js";
  * @property {number} [memory] The limit in MiB.
  * @property {number} [disk] The limit in MiB.
  * @property {boolean} network It is false if the sandbox was created with network: false.
+ * @property {string[]} [hosts] Its current list of hosts, unless it reaches all that its Connections allow.
  */
 /**
  * @typedef {object} Metrics CPU is in cores, and the rest in bytes. A figure is missing if the sandbox cannot tell it,
@@ -307,6 +309,13 @@ export class Sandbox {
     keepFor(seconds: number): Promise<void>;
     /** Ends the sandbox after this long, even if it is in use. A later call replaces the time. @param {number} seconds */
     endAfter(seconds: number): Promise<void>;
+    /**
+     * Limits the sandbox to these hosts of its Connections. An empty array allows nothing, and null all that the
+     * Connections allow. It resolves once connections to other hosts have been closed. If it throws, the sandbox may have
+     * either list.
+     * @param {readonly string[] | null} hosts
+     */
+    setHosts(hosts: readonly string[] | null): Promise<void>;
     /**
      * Ends the sandbox's processes. The next command or file call resumes it. A class with snapshots keeps all files, and
      * any other those of its workspace. If the snapshot fails, this throws SnapshotFailed, and the sandbox keeps running.
@@ -538,6 +547,10 @@ export type Settings = {
      * false gives up the network of the class.
      */
     network?: boolean | undefined;
+    /**
+     * It limits the sandbox to these hosts from the start, as setHosts does later.
+     */
+    hosts?: readonly string[] | undefined;
     /**
      * The sandbox starts with its files and image. A string is a name or an ID.
      */
@@ -776,6 +789,10 @@ export type SandboxInfo = {
      * It is false if the sandbox was created with network: false.
      */
     network: boolean;
+    /**
+     * Its current list of hosts, unless it reaches all that its Connections allow.
+     */
+    hosts?: string[] | undefined;
 };
 /**
  * CPU is in cores, and the rest in bytes. A figure is missing if the sandbox cannot tell it,

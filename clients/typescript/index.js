@@ -4,7 +4,7 @@ import { constants, isUtf8 } from "node:buffer";
 import { randomUUID } from "node:crypto";
 import { Acquisition, discard, endAll } from "./acquire.js";
 import { callSeconds, retry, slackSeconds, within } from "./attempts.js";
-import { amount, choicesOf, mib } from "./choices.js";
+import { allHosts, amount, choicesOf, hostList, hostsIn, mib } from "./choices.js";
 import { CodeContexts, runCode } from "./code.js";
 import { NotReady, SandboxError } from "./errors.js";
 import * as files from "./files.js";
@@ -35,7 +35,7 @@ const maxReadBytes = 256 << 20;
 const connectOptions = "client sandbox namespace timeout instance port path transport";
 const createOptions = "session mountRole mountId replacesSession delegation failOnLoss onProgress signal";
 const settingOptions =
-  "envs metadata keepFor endAfter suspendAtEnd image cpu memory disk sharedMemory network snapshot";
+  "envs metadata keepFor endAfter suspendAtEnd image cpu memory disk sharedMemory network hosts snapshot";
 const snapshotOptions = "keep timeout onProgress signal";
 const forkOptions = "timeout keepFor endAfter failOnLoss onProgress signal";
 const runOptions = "cwd envs stdin timeout onStdout onStderr signal background user maxOutputBytes";
@@ -67,6 +67,7 @@ const snapshotSeconds = 900;
  * @property {number | string} [disk] A number of MiB, or a quantity such as "10Gi".
  * @property {number | string} [sharedMemory] The size of /dev/shm, given like memory. It needs a class with fullRoot.
  * @property {boolean} [network] false gives up the network of the class.
+ * @property {readonly string[]} [hosts] It limits the sandbox to these hosts from the start, as setHosts does later.
  * @property {string | Snapshot} [snapshot] The sandbox starts with its files and image. A string is a name or an ID.
  */
 
@@ -171,6 +172,7 @@ const snapshotSeconds = 900;
  * @property {number} [memory] The limit in MiB.
  * @property {number} [disk] The limit in MiB.
  * @property {boolean} network It is false if the sandbox was created with network: false.
+ * @property {string[]} [hosts] Its current list of hosts, unless it reaches all that its Connections allow.
  */
 
 /**
@@ -449,6 +451,20 @@ export class Sandbox {
   }
 
   /**
+   * Limits the sandbox to these hosts of its Connections. An empty array allows nothing, and null all that the
+   * Connections allow. It resolves once connections to other hosts have been closed. If it throws, the sandbox may have
+   * either list.
+   * @param {readonly string[] | null} hosts
+   */
+  async setHosts(hosts) {
+    const front = this.#front;
+    const list = hostList(hosts === null ? [allHosts] : hosts);
+    const { claimUID } = await retry(() => front.api("hosts", list));
+    front.hosts = { claimUID, ...list };
+    Object.assign(this, { mcpUrl: gateway.mustExist(front.url) }); // It is read-only for programs.
+  }
+
+  /**
    * Ends the sandbox's processes. The next command or file call resumes it. A class with snapshots keeps all files, and
    * any other those of its workspace. If the snapshot fails, this throws SnapshotFailed, and the sandbox keeps running.
    */
@@ -698,6 +714,7 @@ function checkOutputLimit(bytes) {
 /** @param {any} item @returns {SandboxInfo} */
 function infoOf(item) {
   const [sandbox, instance] = item.handle.split("/");
+  const hosts = hostsIn(item);
   return {
     session: item.sessionID, sandbox, instance, claim: item.claimName, state: item.state.toLowerCase(), metadata: item.metadata ?? {},
     createdAt: new Date(item.createdAt), ...(item.keepUntil && { keepUntil: new Date(item.keepUntil) }), ...(item.endAt && { endAt: new Date(item.endAt) }),
@@ -706,6 +723,7 @@ function infoOf(item) {
     ...(item.memory && { memory: Math.floor(amount(item.memory) / mib) }),
     ...(item.disk && { disk: Math.floor(amount(item.disk) / mib) }),
     network: !item.settings?.noNetwork,
+    ...(!hosts.includes(allHosts) && { hosts }),
   };
 }
 

@@ -46,6 +46,8 @@ class Acquisition:
                 await self._wait.repeat(partial(self._front.api, "acquire", body, self._headers, self._wait.deadline))
         if option := _settings.unconfirmed(settings, answer):
             raise _unconfirmed(option)
+        if "hosts" in (answer.get("settings") or {}):
+            self._front.hosts = _settings.KnownHosts(answer.get("claimUID"), _settings.hosts_in(answer))
         if not body:
             await self.connect()
 

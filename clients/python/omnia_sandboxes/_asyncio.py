@@ -7,7 +7,7 @@ import builtins
 import math
 import os
 import uuid
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -77,10 +77,10 @@ class AsyncSandbox:
         client: Client | None = None, image: str | None = None, cpu: float | str | None = None,
         memory: float | str | None = None, disk: float | str | None = None, network: bool = True,
         fail_on_loss: bool = False, on_progress: OnText | None = None, snapshot: str | Snapshot | None = None,
-        shared_memory: float | str | None = None,
+        shared_memory: float | str | None = None, hosts: Collection[str] | None = None,
     ) -> Self:
         """Gets the session's sandbox, or a new one, and waits up to timeout seconds for it. See Sandbox.create."""
-        chosen = _settings.chosen(image, cpu, memory, disk, network, shared_memory)
+        chosen = _settings.chosen(image, cpu, memory, disk, network, shared_memory, hosts)
         if snapshot is not None:
             chosen["snapshot"] = _snapshots.reference(snapshot)
         if not isinstance(fail_on_loss, bool):
@@ -245,6 +245,13 @@ class AsyncSandbox:
     async def end_after(self, seconds: float) -> None:
         """Ends the sandbox after this long, even if it is in use. A later call replaces the time."""
         await self._api("lifetime", endAfterSeconds=seconds)
+
+    async def set_hosts(self, hosts: Collection[str] | None) -> None:
+        """Replaces the list of hosts that the sandbox may reach. See Sandbox.set_hosts."""
+        listed = _settings.host_list([_settings.ALL_HOSTS] if hosts is None else hosts)
+        answer = await self._api("hosts", **listed)
+        self._front.hosts = _settings.KnownHosts(answer["claimUID"], listed["allow"])
+        self.mcp_url = _gateway.must_exist(self._front.url)
 
     async def suspend(self) -> None:
         """Ends the sandbox's processes and keeps its files. See Sandbox.suspend."""

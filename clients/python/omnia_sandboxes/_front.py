@@ -99,6 +99,7 @@ class Front:
         self._gateway, _, self._route = url.partition("/mcp/")
         # The image, size, network and snapshot that the caller chose. A sandbox without them is not this one.
         self.settings: Mapping[str, object] = {}
+        self.hosts: _settings.KnownHosts | None = None
         # If it is set, only this start of the tool server serves requests.
         self.boot_id: str | None = None
         self.fail_on_loss = False
@@ -178,9 +179,9 @@ class Front:
 
     async def check_unchanged(self, deadline: float, resume: bool = True) -> None:
         """Raises Ended if the sandbox no longer has its settings, and with fail_on_loss Lost if it has restarted."""
-        if self.settings and resume:
+        if (self.settings or self.hosts) and resume:
             await self._acquire({}, deadline)
-        elif self.settings:
+        elif self.settings or self.hosts:
             self._confirm(await self.api("info", {}, deadline=deadline))
         if self.fail_on_loss:
             await self.current_boot_id(deadline)
@@ -278,6 +279,8 @@ class Front:
         if option := _settings.unconfirmed(self.settings, answer):
             message = f"the session's sandbox no longer has the {option} setting that this one was created with"
             raise Ended(message + ": create a new sandbox", "SandboxEnded")
+        if self.hosts and not self.hosts.accepts(answer):
+            raise Ended("the session has a new sandbox with other hosts: create a new sandbox", "SandboxEnded")
         return answer
 
     async def call(

@@ -9,7 +9,7 @@ from typing import Any
 
 from ._front import Front
 from ._results import parse_time
-from ._settings import MIB, amount
+from ._settings import ALL_HOSTS, MIB, amount, hosts_in
 
 
 @dataclass(frozen=True)
@@ -19,6 +19,7 @@ class SandboxInfo:
     cpu is in cores, and memory and disk are in MiB. They are None without a limit, as image is with an older server.
     network is False if the sandbox was created with network=False. claim is the name of its SandboxClaim.
     keep_until and end_at are the times that keep_for and end_after have set.
+    hosts is its current list of hosts, or None if it reaches all that its Connections allow.
     """
 
     session: str
@@ -35,17 +36,19 @@ class SandboxInfo:
     memory: int | None = None
     disk: int | None = None
     network: bool = True
+    hosts: list[str] | None = None
 
 
 def info_of(item: Mapping[str, Any]) -> SandboxInfo:
     sandbox, instance = item["handle"].split("/")
     keep_until, end_at = (parse_time(item[name]) if name in item else None for name in ("keepUntil", "endAt"))
     cpu, memory, disk = (amount(item.get(name)) for name in ("cpu", "memory", "disk"))
+    hosts = hosts_in(item)
     return SandboxInfo(
         item["sessionID"], sandbox, instance, item["claimName"], item["state"].lower(), item.get("metadata", {}),
         parse_time(item["createdAt"]), keep_until, end_at, image=item.get("image"), cpu=float(cpu) if cpu else None,
         memory=memory // MIB if memory else None, disk=disk // MIB if disk else None,
-        network=not item.get("settings", {}).get("noNetwork"),
+        network=not item.get("settings", {}).get("noNetwork"), hosts=None if ALL_HOSTS in hosts else hosts,
     )
 
 

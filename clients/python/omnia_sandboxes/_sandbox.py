@@ -5,7 +5,7 @@ from __future__ import annotations
 import builtins
 import math
 import os
-from collections.abc import Callable, Coroutine, Generator, Mapping, Sequence
+from collections.abc import Callable, Collection, Coroutine, Generator, Mapping, Sequence
 from typing import IO, Any, Literal, overload
 
 from ._asyncio import AsyncSandbox
@@ -53,7 +53,7 @@ class Sandbox:
         image: str | None = None, cpu: float | str | None = None,
         memory: float | str | None = None, disk: float | str | None = None, network: bool = True,
         fail_on_loss: bool = False, on_progress: OnText | None = None, snapshot: str | Snapshot | None = None,
-        shared_memory: float | str | None = None,
+        shared_memory: float | str | None = None, hosts: Collection[str] | None = None,
     ) -> Sandbox:
         """Gets the session's sandbox, or a new one, and waits up to timeout seconds for it. The default session is a random one.
 
@@ -66,6 +66,7 @@ class Sandbox:
         on_progress hears what the sandbox waits for. The server keeps it waiting for at most 6 hours.
         snapshot is a Snapshot, or the name or ID of one, whose files and image the sandbox starts with.
         shared_memory is the size of /dev/shm, given like memory. It needs a class with full root.
+        hosts limits the sandbox to some of the hosts of its Connections from the start, as set_hosts does later.
         """
         return cls._of(wait(AsyncSandbox.create(
             runtime, session, sandbox, namespace, timeout=timeout, instance=instance, port=port, path=path,
@@ -73,7 +74,7 @@ class Sandbox:
             delegation=delegation, envs=envs, metadata=metadata, keep_for=keep_for, end_after=end_after,
             suspend_at_end=suspend_at_end, client=client, image=image, cpu=cpu, memory=memory, disk=disk,
             network=network, fail_on_loss=fail_on_loss, on_progress=on_progress, snapshot=snapshot,
-            shared_memory=shared_memory,
+            shared_memory=shared_memory, hosts=hosts,
         )))
 
     @classmethod
@@ -212,6 +213,15 @@ class Sandbox:
     def end_after(self, seconds: float) -> None:
         """Ends the sandbox after this long, even if it is in use. A later call replaces the time."""
         wait(self._async.end_after(seconds))
+
+    def set_hosts(self, hosts: Collection[str] | None) -> None:
+        """Limits the sandbox to these hosts of its Connections, such as "api.example.com" or "*.example.com".
+
+        An empty list allows nothing, and None all that the Connections allow. It returns once connections to other
+        hosts have been closed. If it raises an error, the sandbox may have either list.
+        """
+        wait(self._async.set_hosts(hosts))
+        self.mcp_url = self._async.mcp_url
 
     def suspend(self) -> None:
         """Ends the sandbox's processes. The next command or file call resumes it.

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from fractions import Fraction
-from typing import Any
+from typing import Any, NamedTuple
 
 from ._errors import wrong_option
 
 MIB = 1 << 20
+# In a list of hosts, this allows all that the Connections do.
+ALL_HOSTS = "*"
 QUANTITY = re.compile(r"(\d{1,20}(?:\.\d{0,20})?|\.\d{1,20})(?:([eE][-+]?\d{1,2})|([KMGTPE]i|[numkMGTPE])?)", re.ASCII)
 FACTORS = {
     **{unit: Fraction(1000) ** power for power, unit in enumerate(["n", "u", "m", "", *"kMGTPE"], -3)},
@@ -33,7 +35,7 @@ def _is_number(value: object) -> bool:
 
 def chosen(
     image: str | None, cpu: float | str | None, memory: float | str | None, disk: float | str | None, network: bool,
-    shared_memory: float | str | None = None,
+    shared_memory: float | str | None = None, hosts: Collection[str] | None = None,
 ) -> dict[str, object]:
     """Checks the options, and returns those that were given as the API's settings."""
     settings: dict[str, object] = {}
@@ -53,7 +55,31 @@ def chosen(
         raise wrong_option("network", network, "True or False")
     if not network:
         settings["noNetwork"] = True
+    if hosts is not None:
+        settings["hosts"] = host_list(hosts)
     return settings
+
+
+def host_list(hosts: Collection[str]) -> dict[str, list[str]]:
+    is_list = isinstance(hosts, Collection) and not isinstance(hosts, (str, bytes, Mapping))
+    if not is_list or not all(isinstance(host, str) for host in hosts):
+        raise wrong_option("hosts", hosts, 'a list of names, such as ["api.example.com"]')
+    return {"allow": list(hosts)}
+
+
+def hosts_in(answer: Mapping[str, Any]) -> list[str]:
+    """Returns the current list of hosts in the answer to an acquire, or in a sandbox's description."""
+    return list((answer.get("settings") or {}).get("hosts", {"allow": [ALL_HOSTS]}).get("allow", ()))
+
+
+class KnownHosts(NamedTuple):
+    """A claim's list of hosts. Others may replace it, but a later claim of the session must have the same."""
+
+    claim_uid: str | None
+    hosts: list[str]
+
+    def accepts(self, answer: Mapping[str, Any]) -> bool:
+        return answer.get("claimUID") == self.claim_uid or set(hosts_in(answer)) == set(self.hosts)
 
 
 def unconfirmed(settings: Mapping[str, object], answer: Mapping[str, Any]) -> str | None:
@@ -67,6 +93,8 @@ def unconfirmed(settings: Mapping[str, object], answer: Mapping[str, Any]) -> st
 
 def _canonical(name: str, value: object) -> object:
     """Kubernetes rewrites a quantity in its shortest form, and may round it up to a thousandth."""
+    if name == "hosts":  # The list itself may have been replaced since.
+        return value is not None
     return math.ceil((amount(value) or 0) * 1000) if name in ("cpu", "memory", "disk", "sharedMemory") else value
 
 
