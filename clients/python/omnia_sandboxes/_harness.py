@@ -230,7 +230,7 @@ class Run:
                 memory=container.memory, disk=container.disk, shared_memory=container.shared_memory,
                 network=container.network, metadata={**labels, **self.metadata}, fail_on_loss=True,
                 keep_for=self._lease_seconds, end_after=self._lease_seconds, timeout=self._start_seconds,
-                on_progress=on_progress,
+                on_progress=on_progress, hosts=container.allow_lists[0] if container.allow_lists else None,
             )
         except BaseException:
             self._forget(session)

@@ -16,6 +16,7 @@ from ._harness_registry import Registries, Unreadable
 
 # The server's SandboxPlan. It is empty if the server cannot tell.
 Plan = Mapping[str, Any]
+_PROXY = Difference("proxy", "only HTTP and TLS reach the internet, through a proxy")
 
 
 @dataclass(frozen=True)
@@ -46,6 +47,8 @@ class Checker:
     async def check(self, asked: Container) -> Checked:
         """Raises a SandboxError if the class does not permit the container, or its Dockerfile cannot be built."""
         plan = await self._plan(asked, None)
+        for hosts in asked.allow_lists:
+            await self._answers.get(("hosts", hosts), partial(self._run.plan, {"hosts": _settings.host_list(hosts)}))
         docker_defaults = not asked.native and (self.policy.strict or plan.get("evaluations", False))
         found = [] if asked.native else [*asked.differences, *_of_class(asked, plan)]
         is_accepted = "no-configuration" in self.policy.accepted
@@ -94,7 +97,7 @@ class Checker:
             await self._plan(asked, name)
         images = {name: await self._read(asked, name, found) or Image() for name in parsed.get("images", ())}
         found += _of_dockerfile(parsed, images)
-        if parsed.get("runs") and not asked.network:  # A step such as curl | sh succeeds without its download.
+        if parsed.get("runs") and not _is_public(asked):  # A step such as curl | sh succeeds without its download.
             found.append(_of_network(await self._plan(replace(asked, network=True), None), "build with"))
         base = parsed.get("baseImage", "its image")
 
@@ -152,8 +155,10 @@ def _of_class(asked: Container, plan: Plan) -> Iterator[Difference]:
     if not plan:
         yield Difference("unchecked", "the server has not described the class")
         return
-    if asked.network:
+    if _is_public(asked):
         yield _of_network(plan, "reach")
+    elif asked.network:
+        yield from _of_allow_lists(asked, plan)
     if not plan.get("fullRoot"):
         yield Difference("root", "the class lacks full root, so the image's own user and folder do not apply")
     if not plan.get("evaluations"):
@@ -168,9 +173,23 @@ def _of_class(asked: Container, plan: Plan) -> Iterator[Difference]:
             yield Difference("reservation", f"{share}, so a full node causes timeouts")
 
 
+def _is_public(asked: Container) -> bool:
+    """Reports whether Docker would reach the whole internet in any phase."""
+    return asked.network and (not asked.allow_lists or (_settings.ALL_HOSTS,) in asked.allow_lists)
+
+
+def _of_allow_lists(asked: Container, plan: Plan) -> Iterator[Difference]:
+    """The server has refused any host that the class lacks, but accepts a wildcard that it allows in part."""
+    yield _PROXY
+    domains = tuple(host[1:] for host in plan.get("hosts", ()) if host.startswith("*."))
+    for host in sorted({host for hosts in asked.allow_lists for host in hosts}):
+        if host.startswith("*.") and not host.endswith(domains) and not plan.get("allPublicHosts"):
+            yield Difference("network", f"Docker would reach all of {host}, and the class allows only a part")
+
+
 def _of_network(plan: Plan, verb: str) -> Difference:
     if plan.get("allPublicHosts"):
-        return Difference("proxy", "only HTTP and TLS reach the internet, through a proxy")
+        return _PROXY
     reached = "only " + ", ".join(some(plan["hosts"])) if plan.get("hosts") else "no public host"
     return Difference("network", f"Docker would {verb} the internet, and the class allows {reached}")
 

@@ -95,6 +95,8 @@ class Container:
     disk: int | str | None = None
     shared_memory: str | None = None
     network: bool = False
+    # The lists of hosts that it has in the phases of a task, beginning with that of its start.
+    allow_lists: tuple[Words, ...] = ()
     user: str | None = None
     working_dir: str | None = None
     env: Pairs = ()

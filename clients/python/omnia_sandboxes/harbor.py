@@ -17,7 +17,7 @@ from typing import Any, TypeVar
 from harbor.environments.base import BaseEnvironment, ExecResult, SandboxBuildFailedError
 from harbor.environments.capabilities import EnvironmentCapabilities, EnvironmentResourceCapabilities
 from harbor.environments.options import EnvironmentOptions
-from harbor.models.task.config import HealthcheckConfig, NetworkMode, TaskOS
+from harbor.models.task.config import HealthcheckConfig, NetworkMode, NetworkPolicy, TaskOS
 from harbor.utils.logger import logger
 from pydantic import Field
 
@@ -28,11 +28,12 @@ from ._front import retry
 from ._harbor_faults import RuntimeRequestError
 from ._harbor_plugin import OmniaPlugin
 from ._harness_check import Checked
-from ._harness_container import Container
+from ._harness_container import Container, Words
 from ._harness_differences import Difference
 from ._harness_report import CheckedRun
 from ._harness_start import Start
 from ._harness_turns import Turns
+from ._settings import ALL_HOSTS
 
 __all__ = ["OmniaEnvironment", "OmniaPlugin", "RuntimeRequestError"]
 
@@ -76,7 +77,10 @@ class OmniaEnvironment(BaseEnvironment):
 
     @property
     def capabilities(self) -> EnvironmentCapabilities:
-        return EnvironmentCapabilities(disable_internet=True)
+        return EnvironmentCapabilities(
+            disable_internet=True, dynamic_network_policy=True, network_allowlist=True,
+            network_allowlist_hostnames=True, network_allowlist_wildcard_hostnames=True,
+        )
 
     @classmethod
     def resource_capabilities(cls) -> EnvironmentResourceCapabilities:
@@ -105,8 +109,6 @@ class OmniaEnvironment(BaseEnvironment):
             found.append(f"{'GPUs' if config.gpus else 'TPUs'} (leave the task out)")
         if config.os != TaskOS.LINUX:
             found.append(f"the operating system {config.os.value} (leave the task out)")
-        if self.network_policy.network_mode == NetworkMode.ALLOWLIST:
-            found.append("an allow-list of hosts (use the network mode public, and let the class limit the hosts)")
         if self._host_mounts:
             found.append("mounts from the host (put the files into the image)")
         if found:
@@ -149,10 +151,26 @@ class OmniaEnvironment(BaseEnvironment):
             )
         except ValueError as error:
             raise ValueError(f"Omnia sandboxes cannot run {self.environment_name}: {error}") from None
+        lists = self._allow_lists
+        network = asked.network and any(lists)
         return replace(
             asked, cpu=asked.cpu or cpus, memory=asked.memory or memory, disk=asked.disk or self._effective_storage_mb,
-            network=asked.network and not self._network_disabled, env=(*asked.env, *env.items()),
+            network=network, allow_lists=lists if network and lists != ((ALL_HOSTS,),) else (),
+            env=(*asked.env, *env.items()),
         )
+
+    @functools.cached_property
+    def _allow_lists(self) -> tuple[Words, ...]:
+        """The hosts of each phase, without repeats. The constructor reads it, while the policy is the baseline."""
+        return tuple(dict.fromkeys(map(_hosts_of, [self.network_policy, *self._phase_network_policies])))
+
+    async def _apply_network_policy(self, network_policy: NetworkPolicy) -> None:
+        hosts = _hosts_of(network_policy)
+        if not self._container.network and hosts in self._allow_lists:
+            return  # As in Docker, no policy opens a network that the compose file has closed.
+        sandbox = await self._started()
+        with self._faults.watching():  # Unlike a _call, it does not show that the pod still answers.
+            await sandbox.set_hosts(hosts)
 
     async def _create(self, force_build: bool) -> tuple[Checked, AsyncSandbox]:
         metadata = {
@@ -297,6 +315,10 @@ class OmniaEnvironment(BaseEnvironment):
     async def _download(self, source: str, target: Path | str) -> None:
         if skipped := await self._repeat(lambda sandbox: sandbox.files.download(source, target, user=ROOT)):
             self.logger.warning("Did not download %d entries of %s, such as %r", len(skipped), source, skipped[0])
+
+
+def _hosts_of(policy: NetworkPolicy) -> Words:
+    return (ALL_HOSTS,) if policy.network_mode == NetworkMode.PUBLIC else tuple(policy.allowed_hosts)
 
 
 def _chmod_script(source: Path) -> str:

@@ -18,7 +18,8 @@ def test_the_plugin_names_every_unsupported_task_before_any_trial_runs(start_job
     write_task(tasks / "malformed", environment=compose("["))
     write_task(tasks / "training", "gpus = 1")
     write_task(tasks / "listed", 'network_mode = "allowlist"\nallowed_hosts = ["example.com"]')
-    write_task(tasks / "switching", '[agent]\nnetwork_mode = "no-network"')
+    write_task(tasks / "switching", '[verifier]\nnetwork_mode = "allowlist"\nallowed_hosts = ["late.example.com"]')
+    write_task(tasks / "range", 'network_mode = "allowlist"\nallowed_hosts = ["192.0.2.0/24"]')
     staged = {"Dockerfile": "FROM scratch", **compose("{main: {build: {ssh: [default]}}}")}
     write_task(tasks / "staged", image=None, environment=staged)
     write_task(tasks / "windows", 'os = "windows"')
@@ -31,7 +32,7 @@ def test_the_plugin_names_every_unsupported_task_before_any_trial_runs(start_job
     expected = {
         "database": "several services (main, postgres)", "privileged": "never privileged",
         "capable": "cap_add is not supported", "malformed": "not valid YAML",
-        "training": "GPUs", "listed": "an allow-list of hosts", "switching": "cannot change network policy",
+        "training": "GPUs", "listed": "allows example.com", "switching": "allows late.example.com", "range": "CIDR",
         "staged": "build.ssh is not supported", "windows": "the operating system windows",
     }
 
