@@ -104,7 +104,7 @@ FOLDER_SUITES := $(patsubst test/suites/%/,test-%,$(sort $(dir $(wildcard test/s
 $(filter-out test-oldest-kubernetes,$(FOLDER_SUITES)): test-%: test-cluster
 	$(SUITE) ./test/suites/$* $(SUITE_ARGS)
 
-test-approval test-full-root test-images test-reuse test-smoke test-snapshots test-templates: SUITE_ARGS := -parallel=4
+test-approval test-full-root test-hosts test-images test-reuse test-smoke test-snapshots test-templates: SUITE_ARGS := -parallel=4
 test-install: SUITE_ARGS := ./test/monitoring -p=1
 test-upgrade-format-%: SUITE_ARGS := -earlier
 
@@ -185,6 +185,7 @@ test-isolation: test-cluster ## Attack sandboxes in real pods from within, and p
 
 test-coding-agent: ## Work in a Debian sandbox through the gateway, with other people's clients
 test-full-root: ## Install Debian's packages as full root, and choose a sandbox's image, size and network
+test-hosts: ## Give sandboxes lists of hosts, and replace them during downloads and restarts of the proxy
 test-snapshots: ## Take snapshots of real sandboxes, restore them, and fork a running PostgreSQL
 test-templates: ## Build Dockerfiles in real sandboxes, also while the server and the gateway are killed
 test-reuse: ## Hand real pods from one claim to the next, and look for what the earlier one has left

@@ -34,6 +34,7 @@ jobs:
           - test-doctor
           - test-e2b-python
           - test-full-root
+          - test-hosts
           - test-gvisor
           - test-ha
           - test-harbor

@@ -99,6 +99,11 @@ func (t *Tracker) answer(w http.ResponseWriter, r *http.Request) {
 		for header, values := range r.Header {
 			w.Header()["Echo-"+header] = values
 		}
+	case name == "endless": // a slow download
+		for pace := time.Tick(50 * time.Millisecond); r.Context().Err() == nil; <-pace {
+			fmt.Fprintln(w, "more")
+			_ = http.NewResponseController(w).Flush()
+		}
 	case name == "redirect":
 		http.Redirect(w, r, r.URL.Query().Get("to"), http.StatusFound)
 	case name == "socket":

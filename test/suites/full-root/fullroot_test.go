@@ -22,8 +22,8 @@ func TestFullRoot(t *testing.T) {
 	t.Run("E2B's SDK", func(t *testing.T) { usesE2B(e.In(t)) })
 	e.RunsInParallel(map[string]func(actor.Evaluator){
 		"Debian's packages":     installsPackages,
-		"images and users":      func(e actor.Evaluator) { e.Inits(""); passesUnittest(e, "test_images") },
-		"a lost sandbox":        func(e actor.Evaluator) { e.Inits(""); passesUnittest(e, "test_losses") },
+		"images and users":      func(e actor.Evaluator) { e.Inits(""); e.PassesUnittest("test_images") },
+		"a lost sandbox":        func(e actor.Evaluator) { e.Inits(""); e.PassesUnittest("test_losses") },
 		"a size":                choosesASize,
 		"a pool and no network": givesUpTheNetwork,
 		"a rate limit":          waitsOutARateLimit,
@@ -31,11 +31,6 @@ func TestFullRoot(t *testing.T) {
 		"refused namespaces":    isRefusedFullRoot,
 		"the plugin":            usesThePlugin,
 	})
-}
-
-func passesUnittest(e actor.Evaluator, module string) {
-	e.T.Helper()
-	assert.Regexp(e.T, `Ran [1-9]\d* test`, e.Prints(e.Exports()+actor.InPython+"python3 -m unittest -v $1", module))
 }
 
 func installsPackages(e actor.Evaluator) {
@@ -78,7 +73,7 @@ print(metrics.memory_limit >> 20, metrics.disk_limit >> 20)`))
 func givesUpTheNetwork(e actor.Evaluator) {
 	e.Inits("--pool 1 --memory 512Mi --allow " + doubles.PackagesHost + " --ca-file " + e.CAFile)
 	e.Sees("1", "kubectl get sbp -n $NS -o jsonpath={..status.readyReplicas}")
-	passesUnittest(e, "test_network")
+	e.PassesUnittest("test_network")
 }
 
 func waitsOutARateLimit(e actor.Evaluator) {
@@ -92,7 +87,7 @@ func waitsOutARateLimit(e actor.Evaluator) {
 
 func isRefusedSettings(e actor.Evaluator) {
 	e.Inits("")
-	passesUnittest(e, "test_refusals")
+	e.PassesUnittest("test_refusals")
 	refusal := e.Fails("kubectl sandbox run -n $NS --image $1 -- true", e.MissingImage())
 	assert.Regexp(e.T, "(?m)^error: .*tasks/missing:1: not found", refusal)
 	e.Sees("No resources found", "kubectl get sbclaim,pods -n $NS")

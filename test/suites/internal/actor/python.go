@@ -18,6 +18,12 @@ func (e Evaluator) Creates(session, options string) {
 	e.RunsPython(`Sandbox.create("my-agent", "` + session + `", ` + options + ")")
 }
 
+// PassesUnittest runs a module, a class or a test of the suite's testdata.
+func (e Evaluator) PassesUnittest(name string) {
+	e.T.Helper()
+	require.Regexp(e.T, `Ran [1-9]\d* test`, e.Prints(e.Exports()+InPython+"python3 -m unittest -v $1", name))
+}
+
 func (e Evaluator) RunsPython(program string) string {
 	e.T.Helper()
 	return e.Does(e.Exports()+InPython+`python3 -c "$1"`, "from omnia_sandboxes import Sandbox\n"+program)
