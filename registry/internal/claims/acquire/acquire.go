@@ -254,7 +254,7 @@ func (a *acquisition) answerWith(ctx context.Context, claim *sandbox.SandboxClai
 		return stillPending(status, v1alpha1.ReasonWaitingForEgressProxy, why), nil
 	}
 	if err := a.variables.Deliver(ctx, claim); err != nil {
-		return stillPending(status, v1alpha1.ReasonAwaitingVariables, err.Error()), nil //nolint:nilerr // it asks again
+		return stillPending(status, v1alpha1.ReasonAwaitingVariables, err.Error()), nil
 	}
 	a.offerReuse(ctx, claim, &status)
 	if a.req.issueToken {
