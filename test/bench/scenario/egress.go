@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 	"github.com/altairalabs/omnia-sandboxes/test/measure"
 	"github.com/altairalabs/omnia-sandboxes/test/report"
@@ -31,6 +32,7 @@ func playEgress(ctx context.Context, b *Bench) (out []report.Section, err error)
 	defer closeTracker()
 	for _, play := range []func(*field) (report.Section, error){
 		func(f *field) (report.Section, error) { return f.proxiedRequests(ctx, tracker) },
+		func(f *field) (report.Section, error) { return f.hostChanges(ctx, tracker) },
 		func(f *field) (report.Section, error) {
 			return f.warmAcquiresOf(ctx, "egress-warm", connectedOnFake, "Connections")
 		},
@@ -54,15 +56,7 @@ func playEgress(ctx context.Context, b *Bench) (out []report.Section, err error)
 func (f *field) proxiedRequests(ctx context.Context, tracker *framework.Tracker) (report.Section, error) {
 	section := report.Section{ID: "egress", Title: "The egress proxy, on the real node",
 		About: "Both GETs are HTTP/2 on a kept connection, to a host on this machine. The proxy adds the credential and writes its audit line."}
-	claim, err := f.acquire(ctx, f.agent, "requests", connectedOnReal)
-	if err != nil {
-		return section, err
-	}
-	pods, err := f.PodsOf(ctx, f.namespace, claim.ClaimUID)
-	if err != nil {
-		return section, err
-	}
-	egress, err := f.EgressOf(ctx, &pods[0], "sandbox")
+	_, egress, err := f.connected(ctx, connectedOnReal, "sandbox")
 	if err != nil {
 		return section, err
 	}
@@ -78,10 +72,7 @@ func (f *field) proxiedRequests(ctx context.Context, tracker *framework.Tracker)
 	}
 	busy, _ := memoryMiB(int(proxy), "VmRSS")
 	began := time.Now()
-	err = f.Client.Patch(ctx, tracker.Connection(f.namespace), client.RawPatch(types.MergePatchType, []byte(`{"spec":{"requests":[{"methods":["HEAD"]}]}}`)))
-	for err == nil && framework.Fetch(proxied, me) == framework.Robot {
-		err = pause(ctx, time.Millisecond)
-	}
+	err = f.allowOnly(ctx, tracker, "HEAD", proxied)
 	section.Rows = append(beside(theProxied, times[0], theDirect, times[1], targets{}),
 		report.Row{What: theProxied, Measure: "more at p50", Unit: report.Milliseconds, Value: measure.Milliseconds(times[0].At(0.5) - times[1].At(0.5)), Target: report.AtMost(0.5)},
 		report.Row{What: "a narrowed Connection", Measure: "refuses after", Unit: report.Milliseconds, Value: measure.Milliseconds(time.Since(began)), Target: report.AtMost(2000)},
@@ -90,6 +81,33 @@ func (f *field) proxiedRequests(ctx context.Context, tracker *framework.Tracker)
 	section.Plots = []report.Plot{distribution("A GET", line{theProxied, times[0]}, line{theDirect, times[1]})}
 	return section, err
 }
+
+// connected acquires a sandbox in which a program of this name runs, and returns its way out.
+func (f *field) connected(ctx context.Context, class,
+	program string) (*v1alpha1.SandboxAcquireStatus, *framework.Egress, error) {
+	claim, err := f.acquire(ctx, f.agent, "requests", class)
+	if err != nil {
+		return nil, nil, err
+	}
+	pods, err := f.PodsOf(ctx, f.namespace, claim.ClaimUID)
+	if err != nil {
+		return nil, nil, err
+	}
+	egress, err := f.EgressOf(ctx, &pods[0], program)
+	return claim, egress, err
+}
+
+// allowOnly limits the Connection to one method, and waits until a GET through the proxy shows that.
+func (f *field) allowOnly(ctx context.Context, tracker *framework.Tracker, method string, proxied *http.Client) error {
+	patch := client.RawPatch(types.MergePatchType, []byte(`{"spec":{"requests":[{"methods":["`+method+`"]}]}}`))
+	err := f.Client.Patch(ctx, tracker.Connection(f.namespace), patch)
+	for err == nil && reachesTracker(proxied) != (method == http.MethodGet) {
+		err = pause(ctx, time.Millisecond)
+	}
+	return err
+}
+
+func reachesTracker(by *http.Client) bool { return framework.Fetch(by, me) == framework.Robot }
 
 const me = "https://" + framework.TrackerHost + "/v1/me"
 

@@ -43,6 +43,8 @@ const (
 	sleepsOnReal = "real-sleeps"
 	// These have the Connection tracker.
 	connectedOnFake, connectedOnReal = "fake-connected", "real-connected"
+	// connectedTools also has the tool server, which a list of hosts needs.
+	connectedTools = "tools-connected"
 
 	// buildersAtOnce is how many bare sandboxes are being created at once, as many as the controller works on: two hundred at once
 	// would time out in kube-apiserver, which allocates their Services' addresses one after the other.
@@ -130,6 +132,8 @@ func (f *field) furnish(ctx context.Context, maxConcurrent int32) error {
 		sleepsOnReal:    framework.MakeClass(sleepsOnReal).OnRealNodes().SuspendIdle(),
 		connectedOnFake: framework.MakeClass(connectedOnFake).OnFakeNodes().With(framework.Requires("tracker")),
 		connectedOnReal: framework.MakeClass(connectedOnReal).OnRealNodes().With(framework.Requires("tracker")),
+		connectedTools: framework.MakeClass(connectedTools).OnRealNodes().With(servesTools).
+			With(framework.Requires("tracker")),
 	} {
 		registry.SandboxOf(name, v1alpha1.SandboxClassKind, name).MaxInstances(unlimited).Binds("tracker")
 		if f.image != "" {
