@@ -49,6 +49,9 @@ func (f *field) hostChanges(ctx context.Context, tracker *framework.Tracker) (re
 	if err != nil {
 		return section, err
 	}
-	section.Rows = beside(theEmptied, times[0], theNarrowed, times[1], targets{p99: report.AtMost(1000)})
+	section.Rows = append(beside(theEmptied, times[0], theNarrowed, times[1], targets{}), report.Row{
+		What: theEmptied, Measure: "in force at p99", Unit: report.Milliseconds,
+		Value: measure.Milliseconds(times[0].At(0.99)), Target: report.AtMost(1000),
+	})
 	return section, nil
 }
