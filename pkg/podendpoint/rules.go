@@ -10,7 +10,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/util/resourceversion"
-	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
@@ -76,9 +75,14 @@ func (e *Endpoint) rulesOf(ctx context.Context, boxes []*v1alpha1.Sandbox, revis
 		if s.DeletionTimestamp != nil || s.Status.Phase == v1alpha1.SandboxFailed {
 			continue
 		}
+		source := rules.Source{Sandbox: s.Name}
+		if claim := s.Spec.ClaimRef; claim != nil && !reuse.Idle(s) && len(s.Status.PodIPs) > 0 {
+			source.Claim = claim.Name
+			source.Session = e.SessionOf(ctx, s.Namespace, claim.Name)
+		}
 		for _, ip := range s.Status.PodIPs {
 			if address, err := netip.ParseAddr(ip); err == nil {
-				e.addSource(ctx, set, address, s)
+				addSource(set, address, source, s)
 			}
 		}
 	}
@@ -89,23 +93,15 @@ func (e *Endpoint) rulesOf(ctx context.Context, boxes []*v1alpha1.Sandbox, revis
 	return set
 }
 
-func (e *Endpoint) addSource(ctx context.Context, set *rules.Set, address netip.Addr, s *v1alpha1.Sandbox) {
-	source := rules.Source{Sandbox: s.Name}
-	if reuse.Idle(s) {
-		set.Idle[address] = source
-		return
-	}
-	claim := ptr.Deref(s.Spec.ClaimRef, v1alpha1.ClaimReference{})
-	if claim.Name != "" {
-		source.Claim = claim.Name
-		source.Session = e.SessionOf(ctx, s.Namespace, claim.Name)
-	}
+func addSource(set *rules.Set, address netip.Addr, source rules.Source, s *v1alpha1.Sandbox) {
 	switch hosts := s.Status.Hosts; {
+	case reuse.Idle(s):
+		set.Idle[address] = source
 	case hosts != nil:
 		set.Listed[address] = rules.ListedSource{
 			Source: source, ListID: connections.ListID(s), Hosts: hosts.Allow, AllHosts: !hosts.Restricts(),
 		}
-	case claim.HasHosts:
+	case s.Spec.ClaimRef != nil && s.Spec.ClaimRef.HasHosts:
 		set.Listed[address] = rules.ListedSource{Source: source}
 	default:
 		set.Sources[address] = source

@@ -108,3 +108,9 @@ func (c *Client) Sandboxes(timeout time.Duration) *sandboxclient.Client {
 	sandboxes.Clock = c.Clock
 	return sandboxes
 }
+
+// Found returns a claim as the Go client's Sandbox.
+func (c *Client) Found(claim *v1alpha1.SandboxClaim, timeout time.Duration) *sandboxclient.Sandbox {
+	info := &v1alpha1.SandboxInfo{ClaimName: claim.Name, ClaimUID: claim.UID, SessionID: claim.Spec.SessionID}
+	return c.Sandboxes(timeout).Found(claim.RuntimeName(), info)
+}

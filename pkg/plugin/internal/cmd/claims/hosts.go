@@ -53,8 +53,7 @@ func (o *hostsOptions) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	info := &v1alpha1.SandboxInfo{ClaimName: claim.Name, ClaimUID: claim.UID}
-	sandbox := o.cluster.Sandboxes(sandboxclient.DefaultDeadline).Found(claim.RuntimeName(), info)
+	sandbox := o.cluster.Found(claim, sandboxclient.DefaultDeadline)
 	if err := sandbox.SetHosts(cmd.Context(), list.Allow...); err != nil {
 		return err
 	}

@@ -105,8 +105,10 @@ func (a *podAccess) awaitToolServer(ctx context.Context, claim *v1alpha1.Sandbox
 				claim.Name, explain.Progress(explain.Facts{Claim: claim}), a.cluster.Namespace)
 		}
 		isReady := !hostobjects.ProbesToolServer(&s.Spec.Class) || s.Status.Phase == v1alpha1.SandboxReady
-		if awaitsHosts(claim, s) && isReady {
-			ready.Reason, ready.Message = v1alpha1.ReasonWaitingForEgressProxy, lifecycle.HostsUnconfirmedMessage
+		// A pooled Sandbox is also Ready before it has the claim's list of hosts.
+		verdict := lifecycle.FollowFor(claim, s)
+		if claim.Hosts() != nil && verdict.Reason == v1alpha1.ReasonWaitingForEgressProxy {
+			ready.Reason, ready.Message = verdict.Reason, verdict.Message
 		} else if isReady {
 			return s, nil
 		}
@@ -120,12 +122,6 @@ func (a *podAccess) awaitToolServer(ctx context.Context, claim *v1alpha1.Sandbox
 			return nil, err
 		}
 	}
-}
-
-// awaitsHosts reports whether a Sandbox, such as one from a pool, has yet to get the list that its claim starts with.
-func awaitsHosts(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) bool {
-	isConfirmed := s.Spec.Egress == nil || s.Status.Hosts != nil && s.Status.Hosts.InForce
-	return claim.Hosts() != nil && claim.Status.Phase != v1alpha1.PhaseBound && !isConfirmed
 }
 
 // touch is not cancelled with ctx: the server could still carry it out, and so withdraw a release that follows.

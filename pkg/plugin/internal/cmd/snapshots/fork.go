@@ -51,7 +51,7 @@ func (o *forkOptions) run(cmd *cobra.Command, args []string) error {
 	}
 	line := terminal.NewProgress(o.ErrOut)
 	progress := terminal.NewForkProgress(line, o.count)
-	forks, err := found(o.cluster, claim, o.timeout).Fork(ctx, o.count, showSnapshotProgress(line),
+	forks, err := o.cluster.Found(claim, o.timeout).Fork(ctx, o.count, showSnapshotProgress(line),
 		sandboxclient.WithAcquireOptions(
 			sandboxclient.WithProgressInterval(poll.Interval),
 			sandboxclient.WithProgress(progress.Update),

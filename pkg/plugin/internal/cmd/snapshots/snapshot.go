@@ -60,7 +60,7 @@ func (o *snapshotOptions) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	progress := terminal.NewProgress(o.ErrOut)
-	info, err := found(o.cluster, claim, o.timeout).Snapshot(ctx, o.spec, showSnapshotProgress(progress))
+	info, err := o.cluster.Found(claim, o.timeout).Snapshot(ctx, o.spec, showSnapshotProgress(progress))
 	progress.Show("")
 	if err != nil {
 		return withTimeoutHint(err)
@@ -78,12 +78,6 @@ func (o *snapshotOptions) run(cmd *cobra.Command, args []string) error {
 		"  kubectl sandbox run %s --snapshot %s --runtime %s -n %s\n", units.FormatSize(info.Bytes), lifetime,
 		cmp.Or(sandbox, "SANDBOX"), cmp.Or(info.Name, info.ID), claim.RuntimeName(), o.cluster.Namespace)
 	return nil
-}
-
-// found returns a claim as the client's Sandbox.
-func found(c *cluster.Client, claim *v1alpha1.SandboxClaim, timeout time.Duration) *sandboxclient.Sandbox {
-	info := &v1alpha1.SandboxInfo{ClaimName: claim.Name, ClaimUID: claim.UID, SessionID: claim.Spec.SessionID}
-	return c.Sandboxes(timeout).Found(claim.RuntimeName(), info)
 }
 
 func showSnapshotProgress(progress *terminal.Progress) sandboxclient.SnapshotOption {
