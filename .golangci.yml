@@ -35,6 +35,7 @@ linters:
             - "**/pkg/connections/**"
             - "**/pkg/agentsession/**"
             - "**/internal/reuse/**"
+            - "**/internal/groups/**"
           deny:
             - pkg: k8s.io/client-go
               desc: lifecycle, mounts, hostobjects and explain are pure; whoever calls them reads and writes
@@ -246,7 +247,7 @@ linters:
       - zz_generated
     rules:
       # The clock is forbidden where decisions are pure, and nowhere else.
-      - path-except: ^(pkg/(lifecycle|hostobjects|explain|mounts|connections|agentsession)|internal/reuse)/
+      - path-except: ^(pkg/(lifecycle|hostobjects|explain|mounts|connections|agentsession)|internal/(reuse|groups))/
         linters: [forbidigo]
 formatters:
   enable:

@@ -54,6 +54,7 @@ type SandboxSettings struct {
 	Snapshot        string
 	SharedMemory    *resource.Quantity
 	Hosts           *AllowedHosts
+	Group           *SandboxGroup
 }
 
 type Declaration struct {

@@ -106,6 +106,7 @@ type SandboxClaimStatus struct {
 	SandboxName        string
 	SandboxUID         types.UID
 	Reuses             int32
+	GroupUID           types.UID
 	QueuedAt           *metav1.MicroTime
 	BoundAt            *metav1.MicroTime
 	WokenAt            *metav1.MicroTime

@@ -103,6 +103,7 @@ type AllowedSettings struct {
 	MaxCPU    *resource.Quantity
 	MaxMemory *resource.Quantity
 	MaxDisk   *resource.Quantity
+	Groups    bool
 }
 
 type ToolServer struct {

@@ -33,6 +33,7 @@ type SandboxSpec struct {
 	Egress                        *SandboxEgress
 	ClaimRef                      *ClaimReference
 	Reuses                        int32
+	Group                         *GroupMembership
 	AgentRef                      *AgentReference
 	Agent                         *SandboxAgent
 	Enrolment                     *SandboxEnrolment

@@ -109,12 +109,18 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.EnvVarApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("Filesystem"):
 		return &sandboxv1alpha1.FilesystemApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("GroupMember"):
+		return &sandboxv1alpha1.GroupMemberApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("GroupMembership"):
+		return &sandboxv1alpha1.GroupMembershipApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("HostsStatus"):
 		return &sandboxv1alpha1.HostsStatusApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("HTTPGet"):
 		return &sandboxv1alpha1.HTTPGetApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("KeyReference"):
 		return &sandboxv1alpha1.KeyReferenceApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("MemberNetwork"):
+		return &sandboxv1alpha1.MemberNetworkApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("PreviousMount"):
 		return &sandboxv1alpha1.PreviousMountApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("Principal"):
@@ -169,6 +175,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.SandboxEnrolmentApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxExit"):
 		return &sandboxv1alpha1.SandboxExitApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("SandboxGroup"):
+		return &sandboxv1alpha1.SandboxGroupApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxKey"):
 		return &sandboxv1alpha1.SandboxKeyApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("SandboxKeySpec"):

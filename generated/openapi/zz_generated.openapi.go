@@ -86,10 +86,13 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.Enrolment{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_Enrolment(ref),
 		v1alpha1.EnvVar{}.OpenAPIModelName():                           schema_omnia_sandboxes_apis_sandbox_v1alpha1_EnvVar(ref),
 		v1alpha1.Filesystem{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_Filesystem(ref),
+		v1alpha1.GroupMember{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_GroupMember(ref),
+		v1alpha1.GroupMembership{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_GroupMembership(ref),
 		v1alpha1.HTTPGet{}.OpenAPIModelName():                          schema_omnia_sandboxes_apis_sandbox_v1alpha1_HTTPGet(ref),
 		v1alpha1.HostsStatus{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_HostsStatus(ref),
 		v1alpha1.ImageConfig{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_ImageConfig(ref),
 		v1alpha1.KeyReference{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_KeyReference(ref),
+		v1alpha1.MemberNetwork{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_MemberNetwork(ref),
 		v1alpha1.PreviewLink{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_PreviewLink(ref),
 		v1alpha1.PreviewLinkRequest{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_PreviewLinkRequest(ref),
 		v1alpha1.PreviousMount{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_PreviousMount(ref),
@@ -130,6 +133,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.SandboxEnrolStatus{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEnrolStatus(ref),
 		v1alpha1.SandboxEnrolment{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxEnrolment(ref),
 		v1alpha1.SandboxExit{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxExit(ref),
+		v1alpha1.SandboxGroup{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxGroup(ref),
 		v1alpha1.SandboxHosts{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxHosts(ref),
 		v1alpha1.SandboxHostsSpec{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxHostsSpec(ref),
 		v1alpha1.SandboxInfo{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxInfo(ref),
@@ -1633,6 +1637,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AllowedSettings(ref common.Ref
 						SchemaProps: spec.SchemaProps{
 							Description: "maxDisk is the largest settings.disk.",
 							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
+						},
+					},
+					"groups": {
+						SchemaProps: spec.SchemaProps{
+							Description: "groups permits settings.group. The class must have fullRoot and gatewayOnly.",
+							Type:        []string{"boolean"},
+							Format:      "",
 						},
 					},
 				},
@@ -4422,6 +4433,98 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Filesystem(ref common.Referenc
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_GroupMember(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "GroupMember is one sandbox of a group.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"name": {
+						SchemaProps: spec.SchemaProps{
+							Description: "name is the instance in the member's handle, and the host name by which other members reach it.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"networks": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "networks are the networks that it joins (at most 16). Members that share one reach each other by TCP and UDP, on every port except the tool server's.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.MemberNetwork{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"name"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.MemberNetwork{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_GroupMembership(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "GroupMembership identifies a Sandbox's group, and its role in it.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"members": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "members are its sandboxes (at most 16). Each is acquired separately, with the same list. None starts until all have been asked for.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.GroupMember{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"uid": {
+						SchemaProps: spec.SchemaProps{
+							Description: "uid is derived from the UIDs of all members' claims, so no later claim can join the group.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"member": {
+						SchemaProps: spec.SchemaProps{
+							Description: "member is the name of this member.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"members", "uid", "member"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.GroupMember{}.OpenAPIModelName()},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_HTTPGet(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -4565,6 +4668,47 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_KeyReference(ref common.Refere
 							Description: "key is the key in the object's data. Defaults to \"token\" for userAssertionRef, and to \"task\" for configMapRef.",
 							Type:        []string{"string"},
 							Format:      "",
+						},
+					},
+				},
+				Required: []string{"name"},
+			},
+		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_MemberNetwork(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "MemberNetwork is a network that a member joins.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"name": {
+						SchemaProps: spec.SchemaProps{
+							Description: "name identifies the network within the group.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"aliases": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "aliases are further host names of the member on this network. Those of a group may have 4 KiB in total.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
 						},
 					},
 				},
@@ -5958,7 +6102,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 					},
 					"settings": {
 						SchemaProps: spec.SchemaProps{
-							Description: "settings confirms the claim's image, cpu, memory, disk, sharedMemory, noNetwork, snapshot and current hosts, if it has any. An earlier release ignores these settings, so do not use a sandbox whose response lacks one that you asked for.",
+							Description: "settings confirms the claim's image, cpu, memory, disk, sharedMemory, noNetwork, snapshot, group and current hosts, if it has any. An earlier release ignores these settings, so do not use a sandbox whose response lacks one that you asked for.",
 							Ref:         ref(v1alpha1.SandboxSettings{}.OpenAPIModelName()),
 						},
 					},
@@ -6053,7 +6197,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 					},
 					"useID": {
 						SchemaProps: spec.SchemaProps{
-							Description: "useID is the secret that a connection to podAddresses must present first, if the class has reuse.",
+							Description: "useID is the secret that a connection to podAddresses must present first, with reuse or in a group.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -6802,6 +6946,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 							Description: "reuses is how many earlier claims have used that Sandbox. It is zero unless the class has reuse.",
 							Type:        []string{"integer"},
 							Format:      "int32",
+						},
+					},
+					"groupUID": {
+						SchemaProps: spec.SchemaProps{
+							Description: "groupUID identifies the group of spec.settings.group, once that has been admitted. From then on, the claim ends when any other member does.",
+							Type:        []string{"string"},
+							Format:      "",
 						},
 					},
 					"queuedAt": {
@@ -7807,6 +7958,40 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxExit(ref common.Referen
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxGroup(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "SandboxGroup describes sandboxes of one runtime and session that reach each other, and that start and end together.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"members": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "members are its sandboxes (at most 16). Each is acquired separately, with the same list. None starts until all have been asked for.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.GroupMember{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+				},
+				Required: []string{"members"},
+			},
+		},
+		Dependencies: []string{
+			v1alpha1.GroupMember{}.OpenAPIModelName()},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxHosts(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -8690,7 +8875,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPreviewStatus(ref commo
 					},
 					"useID": {
 						SchemaProps: spec.SchemaProps{
-							Description: "useID is the secret that a connection to address must present first, if the class has reuse.",
+							Description: "useID is the secret that a connection to address must present first, with reuse or in a group.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -9268,7 +9453,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSettings(ref common.Ref
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxSettings are the options that a caller can choose for a new sandbox. A pool can serve the request unless image, cpu, memory, disk, sharedMemory or noNetwork make the sandbox differ from the pool's. If the claim already exists with different settings, the acquire fails with DeclarationMismatch.",
+				Description: "SandboxSettings are the options that a caller can choose for a new sandbox. A pool can serve the request unless image, cpu, memory, disk, sharedMemory, noNetwork or group make the sandbox differ from the pool's. If the claim already exists with different settings, the acquire fails with DeclarationMismatch.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"variables": {
@@ -9380,11 +9565,17 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSettings(ref common.Ref
 							Ref:         ref(v1alpha1.AllowedHosts{}.OpenAPIModelName()),
 						},
 					},
+					"group": {
+						SchemaProps: spec.SchemaProps{
+							Description: "group makes the sandbox the member of a group that the handle's instance names. The class must have allowedSettings.groups. A session has at most one group at a time.",
+							Ref:         ref(v1alpha1.SandboxGroup{}.OpenAPIModelName()),
+						},
+					},
 				},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.AllowedHosts{}.OpenAPIModelName(), resource.Quantity{}.OpenAPIModelName()},
+			v1alpha1.AllowedHosts{}.OpenAPIModelName(), v1alpha1.SandboxGroup{}.OpenAPIModelName(), resource.Quantity{}.OpenAPIModelName()},
 	}
 }
 
@@ -9777,6 +9968,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSpec(ref common.Referen
 							Format:      "int32",
 						},
 					},
+					"group": {
+						SchemaProps: spec.SchemaProps{
+							Description: "group is set if the Sandbox is a member of a group.",
+							Ref:         ref(v1alpha1.GroupMembership{}.OpenAPIModelName()),
+						},
+					},
 					"agentRef": {
 						SchemaProps: spec.SchemaProps{
 							Description: "agentRef names the Agent whose session the Sandbox runs. It is set instead of agentRuntimeRef, sandbox and classRef. Such a Sandbox has no Service, accepts no connections, and runs its pod only once.",
@@ -9820,7 +10017,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSpec(ref common.Referen
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.AgentReference{}.OpenAPIModelName(), v1alpha1.AgentRuntimeReference{}.OpenAPIModelName(), v1alpha1.ClaimReference{}.OpenAPIModelName(), v1alpha1.ClassReference{}.OpenAPIModelName(), v1alpha1.SandboxAgent{}.OpenAPIModelName(), v1alpha1.SandboxClassSpec{}.OpenAPIModelName(), v1alpha1.SandboxEgress{}.OpenAPIModelName(), v1alpha1.SandboxEnrolment{}.OpenAPIModelName(), v1alpha1.SandboxWorkspace{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
+			v1alpha1.AgentReference{}.OpenAPIModelName(), v1alpha1.AgentRuntimeReference{}.OpenAPIModelName(), v1alpha1.ClaimReference{}.OpenAPIModelName(), v1alpha1.ClassReference{}.OpenAPIModelName(), v1alpha1.GroupMembership{}.OpenAPIModelName(), v1alpha1.SandboxAgent{}.OpenAPIModelName(), v1alpha1.SandboxClassSpec{}.OpenAPIModelName(), v1alpha1.SandboxEgress{}.OpenAPIModelName(), v1alpha1.SandboxEnrolment{}.OpenAPIModelName(), v1alpha1.SandboxWorkspace{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
 	}
 }
 
@@ -9945,7 +10142,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 					},
 					"use": {
 						SchemaProps: spec.SchemaProps{
-							Description: "use describes the last container that the server has allowed to serve. It is set only if the class has reuse.",
+							Description: "use describes the last container that the server has allowed to serve. It is set only with reuse or in a group.",
 							Ref:         ref(v1alpha1.SandboxUse{}.OpenAPIModelName()),
 						},
 					},
@@ -10504,7 +10701,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchStatus(ref common.
 					},
 					"useID": {
 						SchemaProps: spec.SchemaProps{
-							Description: "useID is the secret that a connection to podAddresses must present first, if the class has reuse.",
+							Description: "useID is the secret that a connection to podAddresses must present first, with reuse or in a group.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -10540,7 +10737,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxUse(ref common.Referenc
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxUse describes one container of a pod that can be reused.",
+				Description: "SandboxUse describes one container of a pod that can be reused, or that is in a group.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"number": {

@@ -29,7 +29,7 @@ var ErrRefused = errors.New("the sandbox's container has ended")
 
 type idKey struct{}
 
-// WithID returns a context whose connections present this ID. It is empty for a pod that is not reused.
+// WithID returns a context whose connections present this ID. It is empty for a pod that demands none.
 func WithID(ctx context.Context, id string) context.Context {
 	return context.WithValue(ctx, idKey{}, id)
 }

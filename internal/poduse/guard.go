@@ -69,7 +69,7 @@ func (g *Guard) Protect(web *http.Server) {
 			w.WriteHeader(http.StatusNoContent)
 		default:
 			w.Header().Set(nonceHeader, g.nonce)
-			http.Error(w, "this pod is reused, and serves only its current claim: call through the gateway",
+			http.Error(w, "this pod serves only its current claim: call through the gateway",
 				http.StatusMisdirectedRequest)
 		}
 	})

@@ -1,5 +1,5 @@
-// Package poduse is the protocol that keeps the claims of a reused pod apart. It imports nothing from Kubernetes,
-// because the tool server needs it.
+// Package poduse is the protocol that keeps the claims of a reused pod apart, and the members of a group out of each
+// other's tool servers. It imports nothing from Kubernetes, because the tool server needs it.
 //
 // A tool server in such a pod serves nothing until the server sends it an Order, which gives it a secret ID. It then
 // serves only connections whose first request presents that ID. No connection outlives a container, so a caller of an

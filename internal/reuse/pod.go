@@ -16,23 +16,27 @@ import (
 )
 
 const (
-	// AnnotationKey is on a reusable pod: the ID of the server's key whose orders it accepts.
+	// AnnotationKey is on a guarded pod: the ID of the server's key whose orders it accepts.
 	AnnotationKey = "sandbox.omnia/reuse-key"
 	// AnnotationPinned is on a reusable pod whose image was chosen for one claim's snapshot.
 	AnnotationPinned = "sandbox.omnia/pinned-image"
 	volumeFlag       = "--reuse-volume="
 )
 
-// Enable makes a pod with the tool server reusable. The pod must have all its volumes.
+// Enable has the pod of a guarded Sandbox wait for orders, and makes it reusable if the Sandbox is. The pod must have
+// all its volumes.
 func Enable(pod *corev1.Pod, s *v1alpha1.Sandbox, seal keys.Seal) {
 	pod.Annotations[AnnotationKey] = seal.ID()
+	main := &pod.Spec.Containers[0]
+	main.Command = append(main.Command, fmt.Sprintf("--reuse=%x", OrderKey(s, seal).Public()))
+	main.StartupProbe = nil // The server asks each container itself, and a probe would only add updates of the pod.
+	if !s.Reusable() {
+		return
+	}
 	if AllowsOtherImages(s) && pod.Annotations[AnnotationPinned] == "" {
 		pod.Annotations[AnnotationImage] = s.Spec.Class.Image
 	}
-	main := &pod.Spec.Containers[0]
-	main.Command = append(main.Command, fmt.Sprintf("--reuse=%x", OrderKey(s, seal).Public()))
 	main.Command = append(main.Command, volumeFlags(main)...)
-	main.StartupProbe = nil // The server asks each container itself, and a probe would only add updates of the pod.
 	main.ResizePolicy = []corev1.ContainerResizePolicy{
 		{ResourceName: corev1.ResourceMemory, RestartPolicy: corev1.RestartContainer},
 	}
@@ -106,7 +110,7 @@ func (c Container) replaces(use *v1alpha1.SandboxUse) bool {
 
 var startingReasons = []string{"ContainerCreating", "PodInitializing"}
 
-// ContainerOf returns the zero value for a pod that is not reusable.
+// ContainerOf returns the zero value for a pod that is not guarded.
 func ContainerOf(pod *corev1.Pod) (c Container) {
 	if pod.Annotations[AnnotationKey] == "" {
 		return c
@@ -145,9 +149,9 @@ func ContainerOf(pod *corev1.Pod) (c Container) {
 	return c
 }
 
-// Serves reports whether a pod runs the container of its Sandbox's current use. It is true without reuse.
+// Serves reports whether a pod runs the container of its Sandbox's current use. It is true unless that is guarded.
 func Serves(s *v1alpha1.Sandbox, pod *corev1.Pod) bool {
-	if !s.Reusable() {
+	if !s.Guarded() {
 		return true
 	}
 	c := ContainerOf(pod)

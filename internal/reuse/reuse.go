@@ -7,6 +7,7 @@
 //	Serve              status.use names that container, and the Sandbox is Ready
 //
 // Each step follows from the Sandbox and the pod, so a new leader can continue. Any doubt discards the pod.
+// A member of a group is never reused, but needs the secret ID too. It takes only the last two steps.
 package reuse
 
 import (

@@ -17,6 +17,7 @@ var remedies = map[string]string{
 	v1alpha1.ReasonInstanceLimit:  "Release another instance of this sandbox in the same session.",
 
 	v1alpha1.ReasonCreating:         "Wait: its pod is starting.",
+	v1alpha1.ReasonWaitingForGroup:  "Wait. If this persists, look at its other members: kubectl sandbox ls",
 	v1alpha1.ReasonCleaning:         "Wait: it gets a new pod if this one is not ready in time.",
 	v1alpha1.ReasonClearingPrevious: "Wait until its previous pod has terminated. If this persists, check that the pod's node is still reachable.",
 	v1alpha1.ReasonSuspended:        "To resume it, acquire it or call one of its tools through the gateway. To end it: kubectl sandbox release {claim}",

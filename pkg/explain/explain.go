@@ -15,6 +15,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/groups"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
 )
@@ -142,6 +143,9 @@ func (f Facts) details() (out []Detail) {
 	if status.VolumeSubPath != "" {
 		add("Files", "%s, on the workspace volume", status.VolumeSubPath)
 	}
+	if own := groups.MembershipOf(f.Claim); own != nil {
+		add("Group", "%s", groupDetail(own))
+	}
 	if spec.TargetPath != "" {
 		add("Project", "%s, last promoted as %s", spec.TargetPath, cmp.Or(status.LastSyncedVersion, "<none>"))
 	}
@@ -156,7 +160,8 @@ func (f Facts) details() (out []Detail) {
 	if status.SyncError != "" {
 		add("Warning", "the last promotion failed: %s", status.SyncError)
 	}
-	if _, left := lifecycle.Expire(f.Claim, f.Runtime, f.Now); left > 0 && f.Runtime != nil {
+	// The expiry of a member depends on its whole group.
+	if _, left := lifecycle.Expire(f.Claim, f.Runtime, f.Now); left > 0 && f.Runtime != nil && f.Claim.Group() == nil {
 		topic := "Expires"
 		if f.suspendsNext(left) {
 			topic = "Suspends"
@@ -216,8 +221,15 @@ func (f Facts) class() string {
 	return fmt.Sprintf("%s %s", f.Claim.Spec.ClassRef.Kind, f.Claim.Spec.ClassRef.Name)
 }
 
-// egress lists what its class and its Connections let a sandbox reach.
+// egress lists what its group, its class and its Connections let a sandbox reach.
 func (f Facts) egress() string {
+	if len(groups.Peers(groups.MembershipOf(f.Claim))) > 0 {
+		return "members of its group, which can relay for it; otherwise " + f.ownEgress()
+	}
+	return f.ownEgress()
+}
+
+func (f Facts) ownEgress() string {
 	if f.settings().NoNetwork {
 		return "nothing, because it was created without network"
 	}

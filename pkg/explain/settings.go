@@ -2,6 +2,7 @@ package explain
 
 import (
 	"cmp"
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -9,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/groups"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
@@ -40,13 +42,26 @@ func Settings(claim *v1alpha1.SandboxClaimSpec) string {
 	return strings.Join(parts, ",")
 }
 
-// CurrentSettings is Settings, and also counts the hosts of the claim's current list.
+// CurrentSettings is Settings, and also counts the hosts of the claim's current list and the members of its group.
 func CurrentSettings(claim *v1alpha1.SandboxClaim) string {
 	text := Settings(&claim.Spec)
 	if hosts := claim.Hosts(); hosts.Restricts() {
 		text += ",hosts=" + strconv.Itoa(len(hosts.Allow))
 	}
+	if group := claim.Group(); group != nil {
+		text += ",member=" + groups.NameOf(claim) + ",group-of=" + strconv.Itoa(len(group.Members))
+	}
 	return strings.TrimPrefix(text, ",")
+}
+
+// groupDetail describes a member's role in its group.
+func groupDetail(own *v1alpha1.GroupMembership) string {
+	var all []string
+	for _, member := range own.Members {
+		all = append(all, member.Name)
+	}
+	reached := cmp.Or(strings.Join(groups.Peers(own), ", "), "none of the others")
+	return fmt.Sprintf("%s. This is %s, which reaches %s", strings.Join(all, ", "), own.Member, reached)
 }
 
 // Hosts describes what a list of hosts lets a sandbox reach. It is empty for nil.
@@ -62,7 +77,7 @@ func Hosts(hosts *v1alpha1.HostsStatus) (text string) {
 		text = "only " + strings.Join(hosts.Allow, ", ")
 	}
 	if !hosts.InForce {
-		text += ", but " + cmp.Or(hosts.Message, lifecycle.HostsUnconfirmedMessage)
+		text += ", but " + lifecycle.HostsUnconfirmed(hosts.Message).Message()
 	}
 	return text
 }

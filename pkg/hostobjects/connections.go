@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -53,7 +54,8 @@ func Connect(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
 		hostname := cmp.Or(pod.Spec.Hostname, pod.Name)
 		variables := slices.Concat(variablesOf(&s.Spec.Class), egress.Env, proxyVariables(s, hostname, network))
 		pod.Spec.Containers[0].Env = withNodeAddresses(withOwnAddress(environment(variables)), &s.Spec.Class)
-		if hosts := patterns.Exact(connections.Hosts(egress)); len(hosts) > 0 { // for programs that know no proxy
+		hosts := slices.DeleteFunc(patterns.Exact(connections.Hosts(egress)), memberHosts(s).Has)
+		if len(hosts) > 0 { // for programs that know no proxy
 			pod.Spec.HostAliases = []corev1.HostAlias{{IP: network.ProxyIP, Hostnames: hosts}}
 		}
 	case network.ServerIP != "" && ProbesToolServer(&s.Spec.Class) && !network.OnlyReport: // only an init container could report
@@ -115,7 +117,7 @@ func proxyVariables(s *v1alpha1.Sandbox, hostname string, network Network) []v1a
 			out = append(out, v1alpha1.EnvVar{Name: name, Value: value})
 		}
 	}
-	direct := append(directHosts(s, hostname), network.ServiceIPs...)
+	direct := slices.Concat(directHosts(s, hostname), network.ServiceIPs, sets.List(memberHosts(s)))
 	set("http://"+hostPort(network.ProxyIP, rules.ProxyPort), "HTTP_PROXY", "http_proxy", "HTTPS_PROXY", "https_proxy")
 	set(strings.Join(direct, ","), "NO_PROXY", "no_proxy")
 	set("1", "NODE_USE_ENV_PROXY")

@@ -67,6 +67,10 @@ func labels(s *v1alpha1.Sandbox) map[string]string {
 	if s.Spec.Egress != nil {
 		out[v1alpha1.LabelEgress] = s.ProxyName()
 	}
+	if group := s.Spec.Group; group != nil {
+		out[v1alpha1.LabelGroup] = string(group.UID)
+		out[v1alpha1.LabelMember] = group.Member
+	}
 	if s.Spec.PoolName != "" {
 		out[v1alpha1.LabelPool] = s.Spec.PoolName
 	}

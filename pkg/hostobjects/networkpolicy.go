@@ -15,6 +15,7 @@ import (
 
 // NetworkPolicy allows ingress to the class's ports from the pods of the Sandbox's AgentRuntime, from this server's for its subresource proxy, and
 // from the gateway's; with snapshots also from the store's. With gatewayOnly it leaves out the runtime's.
+// In a group, it opens all other ports to the members that share a network with the Sandbox.
 // It allows egress by these rules. Without rules the sandbox can reach nothing, not even DNS.
 func NetworkPolicy(s *v1alpha1.Sandbox, serverNamespace string, egress []networkingv1.NetworkPolicyEgressRule) *networkingv1.NetworkPolicy {
 	out := denyAll(meta(s, s.Name))
@@ -41,6 +42,7 @@ func NetworkPolicy(s *v1alpha1.Sandbox, serverNamespace string, egress []network
 	if s.Spec.Class.Snapshots {
 		out.Spec.Ingress = append(out.Spec.Ingress, fromSnapshotStore(&s.Spec.Class, serverNamespace))
 	}
+	out.Spec.Ingress = append(out.Spec.Ingress, fromPeers(s)...)
 	return out
 }
 

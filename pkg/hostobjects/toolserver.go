@@ -37,6 +37,9 @@ func runToolServer(pod *corev1.PodSpec, spec *v1alpha1.SandboxSpec) {
 		main.Command = append(main.Command, "--workdir="+literal(main.WorkingDir))
 	}
 	main.Command = append(main.Command, fmt.Sprintf("--max-saved-bytes=%d", savedOutputLimit(class)))
+	if spec.Group != nil {
+		main.Command = append(main.Command, "--group")
+	}
 	tools := class.ToolServer
 	if tools.Shell != "" {
 		main.Command = append(main.Command, "--shell="+literal(tools.Shell))

@@ -61,6 +61,8 @@ const (
 	RefuseVanished   // somebody deleted the claim twice while this call waited for it
 	RefuseFailed     // the claim failed
 	RefuseFull       // its session has no room for the claim; if this call created it, delete it first
+
+	StepWithdrawMember // delete the claim, which has failed and cannot be replaced in its group, and refuse the call
 )
 
 // NextStep says what an acquire does next.
@@ -88,6 +90,8 @@ func NextStep(in AcquireFacts) AcquireStep {
 		return RefuseOtherClass
 	case imageNotFound(claim) && !in.DryRun && !in.Renews && !in.Retries:
 		return StepWithdrawImage
+	case Terminal(claim.Status.Phase) && claim.Group() != nil && !in.DryRun && !in.Renews:
+		return StepWithdrawMember
 	case Terminal(claim.Status.Phase) && mayBeReplaced(in):
 		return StepReplace
 	case Terminal(claim.Status.Phase):

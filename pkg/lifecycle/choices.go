@@ -74,6 +74,9 @@ func notPermitted(name string, class *v1alpha1.SandboxClassSpec, settings v1alph
 				"allowedSettings.%s", choice.setting, &choice.asked, name, &choice.largest, choice.maxField)
 		}
 	}
+	if settings.Group != nil {
+		return groupNotPermitted(name, class)
+	}
 	return ""
 }
 
@@ -82,6 +85,7 @@ func notPermitted(name string, class *v1alpha1.SandboxClassSpec, settings v1alph
 func WithSettings(class *v1alpha1.SandboxClassSpec, settings v1alpha1.SandboxSettings) *v1alpha1.SandboxClassSpec {
 	out := *class
 	out.AllowedSettings = nil // it can be large, and a change of it must not outdate a pool's Sandboxes
+	out.Reuse = class.Reuse && settings.Group == nil
 	if changesImage(class, settings) {
 		// A container runtime may resolve a short name to another registry than the one that was matched.
 		out.Image = patterns.NormalizeImage(settings.Image)

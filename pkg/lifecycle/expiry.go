@@ -88,6 +88,8 @@ const (
 	ExpiredQueued  ExpiryCause = v1alpha1.ReasonQueueWaitExceeded // it was Queued for too long
 	ExpiredAsleep  ExpiryCause = "SuspendedExpired"               // it slept for the whole retention, or its runtime has too many that sleep
 	ExpiredUnsaved ExpiryCause = "SuspensionFailed"               // its suspension was due, and the last attempt has failed
+	ExpiredGroup   ExpiryCause = "GroupEnded"                     // another member of its group has ended or failed
+	ExpiredUnfit   ExpiryCause = "GroupDoesNotFit"                // the cluster cannot hold all pods of its group
 	ExpiredFailed  ExpiryCause = "FailedExpired"                  // it was Failed for long enough
 )
 

@@ -14,9 +14,6 @@ import (
 // A list of hosts is in no Sandbox's spec, so any free Sandbox will do. The list goes from the claim's status to the
 // Sandbox's, and from there to the egress proxy. The proxy's confirmation comes back the same way.
 
-// HostsUnconfirmedMessage is what a list waits for if nothing more specific is known.
-const HostsUnconfirmedMessage = "the egress proxy has not confirmed the list of hosts yet"
-
 // CurrentSettings is SettingsOf with the claim's current list of hosts.
 func CurrentSettings(claim *v1alpha1.SandboxClaim) v1alpha1.SandboxSettings {
 	settings := SettingsOf(&claim.Spec)
@@ -62,9 +59,10 @@ func bypassMessage(class *v1alpha1.SandboxClassSpec) string {
 		"use a class without it", field)
 }
 
-// HostsUnconfirmed means that a Sandbox is not Ready until its list of hosts is in force.
-func HostsUnconfirmed(hosts *v1alpha1.HostsStatus) Obstacle {
-	return Obstacle{v1alpha1.ReasonWaitingForEgressProxy, cmp.Or(hosts.Message, HostsUnconfirmedMessage)}
+// HostsUnconfirmed means that a Sandbox is not Ready until its list of hosts is in force. The cause may be empty.
+func HostsUnconfirmed(cause string) Obstacle {
+	cause = cmp.Or(cause, "the egress proxy has not confirmed the list of hosts yet")
+	return Obstacle{v1alpha1.ReasonWaitingForEgressProxy, cause}
 }
 
 // NoteHosts records on a claim whether its Sandbox has its list of hosts in force. That stays true, because no later

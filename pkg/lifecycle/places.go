@@ -164,6 +164,7 @@ func (p Places) Decide() Decision {
 	}
 	p.countSettled(session, waiting)
 	slices.SortFunc(waiting, comesBefore)
+	waiting, groupOf := p.queueGroups(waiting, bound)
 	out.Placements = make([]Placement, 0, len(waiting))
 	ending, soon := p.ending(), p.aboutToBeFree()
 	for range min(-room-ending-len(out.Delete), len(free.free)) { // or a lowered limit would never take effect
@@ -173,10 +174,17 @@ func (p Places) Decide() Decision {
 	lacking := 0 // places, for claims
 	for _, claim := range waiting {
 		placement := Placement{Claim: claim, Sandbox: bound[claim.UID], Verdict: creating()}
-		if placement.Sandbox == nil {
-			placement = p.decide(claim, session, free, room)
-		} else if wantsPlace(claim, placement.Sandbox) {
-			placement = p.wake(claim, placement.Sandbox, free, room)
+		available := room
+		if lacking > 0 { // what is left is kept for a group that needs more
+			available = 0
+		}
+		switch {
+		case groupOf[claim.UID] != nil:
+			placement = p.decideMember(claim, groupOf[claim.UID], session, available)
+		case placement.Sandbox == nil:
+			placement = p.decide(claim, session, free, available)
+		case wantsPlace(claim, placement.Sandbox):
+			placement = p.wake(claim, placement.Sandbox, free, available)
 		}
 		if p.awaitsHandover(placement, soon) {
 			out.Recheck = time.Second // no event reports that the pod is discarded instead

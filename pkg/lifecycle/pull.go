@@ -1,7 +1,6 @@
 package lifecycle
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -47,7 +46,7 @@ func FollowFor(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) Verdict {
 	verdict := Follow(s)
 	serves := claim.Status.Phase == v1alpha1.PhaseBound && claim.Status.SandboxName == s.Name
 	if inForce, whyNot := hostsInForce(claim, s); verdict.Phase == v1alpha1.PhaseBound && !serves && !inForce {
-		return pending(v1alpha1.ReasonWaitingForEgressProxy, cmp.Or(whyNot, HostsUnconfirmedMessage))
+		return pending(v1alpha1.ReasonWaitingForEgressProxy, HostsUnconfirmed(whyNot).message)
 	}
 	if SettingsOf(&claim.Spec).Image == "" || claim.Status.BoundAt != nil {
 		return verdict

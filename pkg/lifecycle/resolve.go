@@ -69,6 +69,10 @@ func Resolve(class *v1alpha1.SandboxClassSpec, request Request, env Environment)
 	if spec.Egress, refusal = egressFor(class, request, env); refusal != nil {
 		return nil, failed(string(refusal.Reason), refusal.Message)
 	}
+	if request.Settings.Group != nil && spec.Egress != nil && len(spec.Egress.Sessions) > 0 {
+		return nil, failed(v1alpha1.ReasonSettingNotPermitted, "a sandbox with a browser session or a perUser "+
+			"Connection cannot join a group: create this member without network, or use another class")
+	}
 	if request.Settings.RequireNoEgress && (spec.Egress != nil || allowsEgress(class)) {
 		return nil, failed(string(v1alpha1.StatusReasonEgressNotExcluded), fmt.Sprintf(
 			"a sandbox of class %s has Connections or egress: set settings.noNetwork to give them up, "+

@@ -74,6 +74,9 @@ func SetAssessment(s *v1alpha1.Sandbox, assessed Assessment, now time.Time) {
 func NameSandbox(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) {
 	claim.Status.SandboxName, claim.Status.VolumeSubPath = s.Name, SubPathOf(s)
 	claim.Status.Reuses = s.Spec.Reuses
+	if s.Spec.Group != nil {
+		claim.Status.GroupUID = s.Spec.Group.UID
+	}
 }
 
 // CopyIsolation gives the claim the Sandbox's conditions that say how it is isolated.

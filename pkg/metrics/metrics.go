@@ -72,7 +72,8 @@ func init() {
 		Withdrawals.WithLabelValues(cause)
 	}
 	for _, cause := range []lifecycle.ExpiryCause{lifecycle.ExpiredRelease, lifecycle.ExpiredStopped, lifecycle.ExpiredIdle, lifecycle.ExpiredAsleep,
-		lifecycle.ExpiredPending, lifecycle.ExpiredQueued, lifecycle.ExpiredFailed, lifecycle.ExpiredUnsaved} {
+		lifecycle.ExpiredPending, lifecycle.ExpiredQueued, lifecycle.ExpiredFailed, lifecycle.ExpiredUnsaved,
+		lifecycle.ExpiredGroup, lifecycle.ExpiredUnfit} {
 		Ended.WithLabelValues(string(cause))
 	}
 	for _, cause := range []v1alpha1.PromotionCause{v1alpha1.CauseAsked, v1alpha1.CauseIdle, v1alpha1.CauseReleased, v1alpha1.CauseFinal,

@@ -261,7 +261,8 @@ func TestInit_Evaluations_ReservesLittleAndPermitsMuch_OnceANetworkIsChosen(t *t
 	assert.True(t, spec.Evaluations && spec.FullRoot && spec.Snapshots && spec.GatewayOnly)
 	assertYAML(t, `{requests: {cpu: 50m, memory: 256Mi, ephemeral-storage: 256Mi}, `+
 		`limits: {cpu: "8", memory: 16Gi, ephemeral-storage: 50Gi}}`, spec.Resources)
-	assertYAML(t, `{images: [docker.io/*], maxCPU: "16", maxMemory: 64Gi, maxDisk: 100Gi}`, spec.AllowedSettings)
+	assertYAML(t, `{images: [docker.io/*], maxCPU: "16", maxMemory: 64Gi, maxDisk: 100Gi, groups: true}`,
+		spec.AllowedSettings)
 	assertYAML(t, `{cpu: "2", memory: 4Gi, ephemeral-storage: 50Gi}`,
 		printedClass(t, "--evaluations --no-network --max-cpu 2 --memory 4Gi").Spec.Resources.Limits)
 
@@ -273,6 +274,19 @@ func TestInit_Evaluations_ReservesLittleAndPermitsMuch_OnceANetworkIsChosen(t *t
 		code, said := newWorld(t).run("init --evaluations " + flags)
 		assert.NotZero(t, code)
 		assert.Contains(t, said, want)
+	}
+}
+
+func TestInit_Evaluations_KeepsWhetherAnExistingClassPermitsGroups(t *testing.T) {
+	for _, permits := range []bool{true, false} {
+		w, class := newWorld(t), &v1alpha1.SandboxClass{ObjectMeta: named("my-agent-shell")}
+		class.Spec = printedClass(t, "--evaluations --no-network").Spec
+		class.Spec.AllowedSettings.Groups = permits
+		w.others = append(w.others, class)
+		_, said := w.run("init --evaluations --no-network")
+		assert.Equal(t, permits, strings.Contains(said, "groups: true"))
+		_, said = w.run("init --evaluations --no-network --groups")
+		assert.Regexp(t, "(?s)groups: true.*maxInstances: 16.*maxPerSession: 16", said)
 	}
 }
 

@@ -1,8 +1,8 @@
 // Package toolserver serves commands, files and code as the first process of any image: over MCP for models, and through package front for programs.
 //
 // It is not a jail and does not ask who calls: the pod is the jail, and its NetworkPolicy says who may call. With full
-// root it only refuses the pod's own processes, and with reuse the callers of earlier claims. It imports nothing of
-// Kubernetes, because every sandbox gets a copy.
+// root it only refuses the pod's own processes, and with reuse or in a group all who lack its secret ID. It imports
+// nothing of Kubernetes, because every sandbox gets a copy.
 package toolserver
 
 import (
@@ -94,7 +94,9 @@ type Options struct {
 	GitBaseline string
 	// TrustFolder is passed to PrepareTrust, if it is set.
 	TrustFolder string
-	// ReuseKey is set in a pod that serves several claims in turn. It verifies the API server's orders.
+	// Group lets the API server write the names of a group's members to /etc/hosts. It needs ReuseKey.
+	Group bool
+	// ReuseKey verifies the API server's orders to a pod that serves several claims in turn, or is in a group.
 	ReuseKey string
 	// ReuseVolumes are emptied between those claims.
 	ReuseVolumes []string
@@ -148,7 +150,7 @@ func (o Options) Run(ctx context.Context) error {
 	return o.serve(ctx, guard)
 }
 
-// serve takes a nil guard in a pod that is not reusable.
+// serve takes a nil guard without a ReuseKey.
 func (o Options) serve(ctx context.Context, guard *poduse.Guard) error {
 	if o.TrustFolder != "" {
 		if err := PrepareTrust(o.TrustFolder); err != nil {
@@ -168,15 +170,18 @@ func (o Options) serve(ctx context.Context, guard *poduse.Guard) error {
 		go func() { debug.SetMemoryLimit(softMemoryLimit + s.snapshots.List()) }()
 	}
 	web := &http.Server{Handler: s.handler(ctx), ReadHeaderTimeout: 10 * time.Second}
-	if guard != nil {
-		guard.Protect(web)
-	}
 	if o.FullRoot {
 		local, err := callers.FindLocal(os.Getenv(nodeAddressesVariable))
 		if err != nil {
 			return fmt.Errorf("finding the addresses from which the sandbox's own processes could call: %w", err)
 		}
 		web.Handler = local.Refuse(web.Handler)
+	}
+	if guard != nil {
+		if web.Handler, err = o.withRoster(ctx, web.Handler); err != nil {
+			return err
+		}
+		guard.Protect(web)
 	}
 	if err := o.awaitPolicy(ctx); err != nil || ctx.Err() != nil {
 		return err

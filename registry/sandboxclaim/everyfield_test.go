@@ -58,6 +58,7 @@ func fill(v reflect.Value) {
 var fieldSamples = map[string]any{
 	"Image": "example.com/filled", "Memory": new(resource.MustParse("1Gi")), "Disk": new(resource.MustParse("2Gi")),
 	"SharedMemory": new(resource.MustParse("128Mi")), "Hosts": &sandbox.AllowedHosts{},
+	"Group": groupOf("default"),
 }
 
 func fillField(of reflect.Value, field reflect.StructField) {
@@ -93,7 +94,7 @@ func newPermissiveWorld(t *testing.T) *world {
 	w.labelNamespace(allowsFullRoot)
 	class.AllowedSettings = &v1alpha1.AllowedSettings{
 		Images: []string{"example.com"}, MaxCPU: new(resource.MustParse("4")),
-		MaxMemory: new(resource.MustParse("4Gi")), MaxDisk: new(resource.MustParse("4Gi")),
+		MaxMemory: new(resource.MustParse("4Gi")), MaxDisk: new(resource.MustParse("4Gi")), Groups: true,
 	}
 	w.config.Classes = func(context.Context, string, v1alpha1.ClassReference, string) (*v1alpha1.SandboxClassSpec,
 		[]txn.Condition, error) {
@@ -130,6 +131,7 @@ func TestEverySetting_SurvivesAResumeAReplacementAndARetry_AndIsListed(t *testin
 	for name, settings := range cases {
 		t.Run(name, func(t *testing.T) {
 			w := newPermissiveWorld(t)
+			settings.Group = nil         // a member is neither resumed nor replaced
 			if settings.Snapshot != "" { // which brings its image
 				settings.Image = fieldSamples["Image"].(string)
 				w = withSnapshotOrigin(t, sandbox.SandboxSettings{Image: settings.Image})

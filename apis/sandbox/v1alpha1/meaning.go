@@ -77,6 +77,9 @@ func (s *Sandbox) Reusable() bool {
 	return s.Spec.Class.Reuse && s.Spec.Workspace == nil && !s.RunsOnce() && !hasBrowserSession
 }
 
+// Guarded reports whether the Sandbox's tool server demands the secret ID of status.use from each connection.
+func (s *Sandbox) Guarded() bool { return s.Reusable() || s.Spec.Group != nil }
+
 // Unclean reports whether the Sandbox's pod may still have an earlier claim's processes or files, or another image.
 func (s *Sandbox) Unclean() bool {
 	return s.Status.Use != nil && s.Status.Use.Number != s.Spec.Reuses || s.ChangingImage()

@@ -12,7 +12,7 @@ func (s *SandboxSettings) ToConfirm() *SandboxSettings {
 	}
 	return &SandboxSettings{
 		Image: s.Image, CPU: s.CPU, Memory: s.Memory, Disk: s.Disk, NoNetwork: s.NoNetwork, Snapshot: s.Snapshot,
-		SharedMemory: s.SharedMemory, Hosts: s.Hosts,
+		SharedMemory: s.SharedMemory, Hosts: s.Hosts, Group: s.Group,
 	}
 }
 
@@ -26,6 +26,8 @@ func UnconfirmedSetting(asked, confirmed *SandboxSettings) string {
 		return "noNetwork"
 	case want.Hosts != nil && got.Hosts == nil: // the list itself may have been replaced since
 		return "hosts"
+	case want.Group != nil && got.Group == nil:
+		return "group"
 	case want.Snapshot != "" && want.Snapshot != got.Snapshot:
 		return "snapshot"
 	case want.Image != "" && want.Image != got.Image:
@@ -44,6 +46,14 @@ func UnconfirmedSetting(asked, confirmed *SandboxSettings) string {
 
 func confirms(got, want *resource.Quantity) bool {
 	return want == nil || got != nil && got.Equal(*want)
+}
+
+// Group returns the group that the claim was acquired for; nil if there is none.
+func (c *SandboxClaim) Group() *SandboxGroup {
+	if c.Spec.Settings == nil {
+		return nil
+	}
+	return c.Spec.Settings.Group
 }
 
 // IsE2BPort reports whether E2B's SDKs reach a sandbox's commands and files, or its code, by this port's preview

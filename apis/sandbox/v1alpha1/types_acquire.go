@@ -132,8 +132,8 @@ type SandboxAcquireSpec struct {
 }
 
 // SandboxSettings are the options that a caller can choose for a new sandbox. A pool can serve the request unless image,
-// cpu, memory, disk, sharedMemory or noNetwork make the sandbox differ from the pool's. If the claim already exists
-// with different settings, the acquire fails with DeclarationMismatch.
+// cpu, memory, disk, sharedMemory, noNetwork or group make the sandbox differ from the pool's. If the claim already
+// exists with different settings, the acquire fails with DeclarationMismatch.
 type SandboxSettings struct {
 	// variables are environment variables for every command (at most 128, and 32 KiB in total). The class must have toolServer.
 	// They are stored encrypted and never returned. However, the sandbox can read them, and therefore so can anyone who may use its
@@ -186,6 +186,10 @@ type SandboxSettings struct {
 	// may give the first list or the current one, and keeps the current one.
 	// +optional
 	Hosts *AllowedHosts `json:"hosts,omitempty"`
+	// group makes the sandbox the member of a group that the handle's instance names. The class must have
+	// allowedSettings.groups. A session has at most one group at a time.
+	// +optional
+	Group *SandboxGroup `json:"group,omitempty"`
 }
 
 // Declaration selects what a new sandbox mounts. It is authorised for a verified user.
@@ -252,9 +256,9 @@ type SandboxAcquireStatus struct {
 	// mount is what the claim mounts, and is unset for scratch. If it is set, use mustExist in later acquires of this handle.
 	// +optional
 	Mount *SandboxMount `json:"mount,omitempty"`
-	// settings confirms the claim's image, cpu, memory, disk, sharedMemory, noNetwork, snapshot and current hosts, if
-	// it has any. An earlier release ignores these settings, so do not use a sandbox whose response lacks one that you
-	// asked for.
+	// settings confirms the claim's image, cpu, memory, disk, sharedMemory, noNetwork, snapshot, group and current
+	// hosts, if it has any. An earlier release ignores these settings, so do not use a sandbox whose response lacks one
+	// that you asked for.
 	// +optional
 	Settings *SandboxSettings `json:"settings,omitempty"`
 	// created is true when this call created the claim.
@@ -305,7 +309,7 @@ type SandboxAcquireStatus struct {
 	// opened at once. It may be set for a request made through the gateway that created the claim or waited for it.
 	// +optional
 	PodAddresses map[string]string `json:"podAddresses,omitempty"`
-	// useID is the secret that a connection to podAddresses must present first, if the class has reuse.
+	// useID is the secret that a connection to podAddresses must present first, with reuse or in a group.
 	// +optional
 	UseID string `json:"useID,omitempty"`
 	// toolPort is the name of the tool server's port. It is set together with podAddresses, if the class has toolServer.
@@ -406,7 +410,7 @@ type SandboxTouchStatus struct {
 	// them, because another pod may get the same IP address.
 	// +optional
 	PodAddresses map[string]string `json:"podAddresses,omitempty"`
-	// useID is the secret that a connection to podAddresses must present first, if the class has reuse.
+	// useID is the secret that a connection to podAddresses must present first, with reuse or in a group.
 	// +optional
 	UseID string `json:"useID,omitempty"`
 	// lastDisruption is the claim's status.lastDisruption.

@@ -262,6 +262,10 @@ type SandboxClaimStatus struct {
 	// reuses is how many earlier claims have used that Sandbox. It is zero unless the class has reuse.
 	// +optional
 	Reuses int32 `json:"reuses,omitempty"`
+	// groupUID identifies the group of spec.settings.group, once that has been admitted. From then on, the claim ends
+	// when any other member does.
+	// +optional
+	GroupUID types.UID `json:"groupUID,omitempty"`
 	// queuedAt is when the claim was created. Claims are admitted in this order, with the UID as a tie-breaker.
 	// +optional
 	// +k8s:opaqueType

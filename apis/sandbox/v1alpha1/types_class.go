@@ -301,6 +301,9 @@ type AllowedSettings struct {
 	// maxDisk is the largest settings.disk.
 	// +optional
 	MaxDisk *resource.Quantity `json:"maxDisk,omitempty"`
+	// groups permits settings.group. The class must have fullRoot and gatewayOnly.
+	// +optional
+	Groups bool `json:"groups,omitempty"`
 }
 
 const (

@@ -81,6 +81,10 @@ type SandboxSpec struct {
 	// reuses is how many earlier claims have used the Sandbox. It grows by one in the write that clears claimRef.
 	// +optional
 	Reuses int32 `json:"reuses,omitempty"`
+	// group is set if the Sandbox is a member of a group.
+	// +optional
+	// +k8s:opaqueType
+	Group *GroupMembership `json:"group,omitempty"`
 	// agentRef names the Agent whose session the Sandbox runs. It is set instead of agentRuntimeRef, sandbox and classRef. Such a
 	// Sandbox has no Service, accepts no connections, and runs its pod only once.
 	// +optional
@@ -193,7 +197,7 @@ type SandboxStatus struct {
 	// +optional
 	// +k8s:opaqueType
 	FreedAt *metav1.MicroTime `json:"freedAt,omitempty"`
-	// use describes the last container that the server has allowed to serve. It is set only if the class has reuse.
+	// use describes the last container that the server has allowed to serve. It is set only with reuse or in a group.
 	// +optional
 	// +k8s:opaqueType
 	Use *SandboxUse `json:"use,omitempty"`
@@ -212,7 +216,7 @@ type SandboxStatus struct {
 	Conditions []metav1.Condition `json:"conditions,omitempty" patchStrategy:"merge" patchMergeKey:"type"`
 }
 
-// SandboxUse describes one container of a pod that can be reused.
+// SandboxUse describes one container of a pod that can be reused, or that is in a group.
 type SandboxUse struct {
 	// number is the Sandbox's spec.reuses at the time. If it is lower now, the container is an earlier claim's.
 	Number int32 `json:"number"`

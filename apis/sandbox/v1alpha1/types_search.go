@@ -205,7 +205,7 @@ type SandboxPreviewStatus struct {
 	// same IP address.
 	// +optional
 	Address string `json:"address,omitempty"`
-	// useID is the secret that a connection to address must present first, if the class has reuse.
+	// useID is the secret that a connection to address must present first, with reuse or in a group.
 	// +optional
 	UseID string `json:"useID,omitempty"`
 	// previewAddress is the class's toolServer.previewAddress.

@@ -18,6 +18,8 @@ const (
 	LabelVolume      = "sandbox.omnia/volume"
 	LabelEgress      = "sandbox.omnia/egress"       // on the objects of a Sandbox with Connections: the name of its egress proxy.
 	LabelEgressProxy = "sandbox.omnia/egress-proxy" // on the objects and pods of an egress proxy: its name.
+	LabelGroup       = "sandbox.omnia/group"        // on the objects of a group's member: the group's UID.
+	LabelMember      = "sandbox.omnia/member"       // on the objects of a group's member: its name.
 )
 
 // An administrator allows classes with fullRoot in a namespace by giving it this label and value.
@@ -128,26 +130,29 @@ const (
 
 // Reasons of the Ready condition while a claim waits or is Bound.
 const (
-	ReasonSandboxReady          = "SandboxReady"          // Bound: the addresses accept connections.
-	ReasonCreating              = "Creating"              // the objects are being created.
-	ReasonPodNotReady           = "PodNotReady"           // the pod has not reported ready yet.
-	ReasonClearingPrevious      = "ClearingPrevious"      // an earlier sandbox of the claim, or objects with the same name, are being deleted.
-	ReasonNameTaken             = "NameTaken"             // an object with the sandbox's name exists and has a different owner.
-	ReasonUnschedulable         = "Unschedulable"         // the scheduler cannot schedule the pod; the message is the scheduler's.
-	ReasonImagePullBackOff      = "ImagePullBackOff"      // the image cannot be pulled.
-	ReasonCrashLoopBackOff      = "CrashLoopBackOff"      // the container keeps exiting.
-	ReasonPodRefused            = "PodRefused"            // quota, a LimitRange, Pod Security, a RuntimeClass, a policy or a webhook refuses the pod, or what it needs.
-	ReasonWaitingForStorage     = "WaitingForStorage"     // the workspace volume does not exist yet, has no StorageClass, or cannot be provisioned.
-	ReasonWaitingForEgressProxy = "WaitingForEgressProxy" // the egress proxy for the sandbox's Connections is not running yet, does not respond to the sandbox, or has not confirmed its list of hosts.
-	ReasonEgressNotIsolated     = "EgressNotIsolated"     // the sandbox's NetworkPolicy is not enforced, so its program is not started.
-	ReasonAwaitingVariables     = "AwaitingVariables"     // only in an acquire's response: the pod is ready, but has not received its variables yet.
-	ReasonResumeFailed          = "ResumeFailed"          // the suspension's snapshot cannot be restored, so the claim is suspended again.
-	ReasonCleaning              = "Cleaning"              // the pod of an earlier claim is being prepared for reuse.
-	ReasonRestoring             = "Restoring"             // the claim's snapshot is being restored, or waits for the store.
-	ReasonSuspended             = "Suspended"             // the sandbox is suspended, and has no pod until it is acquired again.
-	ReasonCeilingReached        = "CeilingReached"        // Queued: the runtime has reached its maxConcurrent.
-	ReasonSessionLimit          = "SessionLimitReached"   // Queued: the session has reached maxPerSession.
-	ReasonInstanceLimit         = "InstanceLimitReached"  // Queued: the session has reached the sandbox's maxInstances.
+	ReasonSandboxReady      = "SandboxReady"      // Bound: the addresses accept connections.
+	ReasonCreating          = "Creating"          // the objects are being created.
+	ReasonPodNotReady       = "PodNotReady"       // the pod has not reported ready yet.
+	ReasonClearingPrevious  = "ClearingPrevious"  // an earlier sandbox of the claim, or objects with the same name, are being deleted.
+	ReasonNameTaken         = "NameTaken"         // an object with the sandbox's name exists and has a different owner.
+	ReasonUnschedulable     = "Unschedulable"     // the scheduler cannot schedule the pod; the message is the scheduler's.
+	ReasonImagePullBackOff  = "ImagePullBackOff"  // the image cannot be pulled.
+	ReasonCrashLoopBackOff  = "CrashLoopBackOff"  // the container keeps exiting.
+	ReasonPodRefused        = "PodRefused"        // quota, a LimitRange, Pod Security, a RuntimeClass, a policy or a webhook refuses the pod, or what it needs.
+	ReasonWaitingForStorage = "WaitingForStorage" // the workspace volume does not exist yet, has no StorageClass, or cannot be provisioned.
+	// the egress proxy for the sandbox's Connections is not running yet, does not respond to the sandbox, or has not
+	// confirmed its list of hosts.
+	ReasonWaitingForEgressProxy = "WaitingForEgressProxy"
+	ReasonEgressNotIsolated     = "EgressNotIsolated"    // the sandbox's NetworkPolicy is not enforced, so its program is not started.
+	ReasonAwaitingVariables     = "AwaitingVariables"    // only in an acquire's response: the pod is ready, but has not received its variables yet.
+	ReasonResumeFailed          = "ResumeFailed"         // the suspension's snapshot cannot be restored, so the claim is suspended again.
+	ReasonCleaning              = "Cleaning"             // the pod of an earlier claim is being prepared for reuse.
+	ReasonRestoring             = "Restoring"            // the claim's snapshot is being restored, or waits for the store.
+	ReasonSuspended             = "Suspended"            // the sandbox is suspended, and has no pod until it is acquired again.
+	ReasonWaitingForGroup       = "WaitingForGroup"      // another member is missing, or cannot be reached yet.
+	ReasonCeilingReached        = "CeilingReached"       // Queued: the runtime has reached its maxConcurrent.
+	ReasonSessionLimit          = "SessionLimitReached"  // Queued: the session has reached maxPerSession.
+	ReasonInstanceLimit         = "InstanceLimitReached" // Queued: the session has reached the sandbox's maxInstances.
 )
 
 // Reasons of a SandboxPool's Ready condition. The reason can also be AgentRuntimeNotFound, SandboxesDisabled, ClassNotFound,
@@ -173,7 +178,7 @@ const (
 	ReasonInvalidImageName     = "InvalidImageName"     // the class's image is not an image reference.
 	ReasonErrImageNeverPull    = "ErrImageNeverPull"    // the image is not on the node and may not be pulled.
 	ReasonImageNotFound        = "ImageNotFound"        // settings.image or its registry is not found, or access to it is denied.
-	ReasonSettingNotPermitted  = "SettingNotPermitted"  // the class does not allow the claim's image or size.
+	ReasonSettingNotPermitted  = "SettingNotPermitted"  // the class does not allow the claim's image, size or group.
 	// the class has fullRoot, and the namespace does not allow that. A claim that already has a Sandbox stays Pending.
 	ReasonFullRootNotAllowed = "FullRootNotAllowed"
 	// the mount is writable, and its project requires approval. A claim that already has a Sandbox stays Pending.
@@ -444,7 +449,7 @@ const (
 	StatusReasonHostsNotPermitted metav1.StatusReason = "HostsNotPermitted"
 	// 409: a new list of hosts is not known to be in force, so the sandbox may still reach the earlier hosts.
 	StatusReasonHostsNotConfirmed metav1.StatusReason = "HostsNotConfirmed"
-	// 403: the class's allowedSettings do not cover the image or the size.
+	// 403: the class's allowedSettings do not cover the image, the size or a group, or a group cannot do this.
 	StatusReasonSettingNotPermitted metav1.StatusReason = "SettingNotPermitted"
 	// 403: the class has fullRoot, and the namespace lacks the label for it or enforces the restricted standard.
 	StatusReasonFullRootNotAllowed metav1.StatusReason = "FullRootNotAllowed"

@@ -329,6 +329,16 @@ func (in Filesystem) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in GroupMember) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.GroupMember"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in GroupMembership) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.GroupMembership"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in HTTPGet) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.HTTPGet"
 }
@@ -346,6 +356,11 @@ func (in ImageConfig) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in KeyReference) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.KeyReference"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in MemberNetwork) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.MemberNetwork"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -546,6 +561,11 @@ func (in SandboxEnrolment) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in SandboxExit) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.SandboxExit"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in SandboxGroup) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.SandboxGroup"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.

@@ -1038,6 +1038,7 @@ func Validate_AllowedSettings(
 	// field AllowedSettings.MaxCPU has no validation
 	// field AllowedSettings.MaxMemory has no validation
 	// field AllowedSettings.MaxDisk has no validation
+	// field AllowedSettings.Groups has no validation
 	return errs
 }
 
@@ -3041,6 +3042,7 @@ func Validate_SandboxClaimStatus(
 	// field SandboxClaimStatus.SandboxName has no validation
 	// field SandboxClaimStatus.SandboxUID has no validation
 	// field SandboxClaimStatus.Reuses has no validation
+	// field SandboxClaimStatus.GroupUID has no validation
 	// field SandboxClaimStatus.QueuedAt has no validation
 	// field SandboxClaimStatus.BoundAt has no validation
 	// field SandboxClaimStatus.WokenAt has no validation
@@ -4227,6 +4229,7 @@ func Validate_SandboxSpec(
 	}
 
 	// field SandboxSpec.Reuses has no validation
+	// field SandboxSpec.Group has no validation
 	// field SandboxSpec.AgentRef has no validation
 	// field SandboxSpec.Agent has no validation
 	// field SandboxSpec.Enrolment has no validation

@@ -38,6 +38,7 @@ func ValidateSandboxAcquire(acquire *sandbox.SandboxAcquire) field.ErrorList {
 	}
 	errs = append(errs, validateSettings(spec.Settings, at.Child("settings"))...)
 	errs = append(errs, validateFork(spec, at)...)
+	errs = append(errs, validateGroup(spec, at)...)
 	errs = append(errs, validateLifetime(spec.KeepUntil, spec.EndAt, at)...)
 	if by := spec.RequestedBy; by != nil {
 		errs = append(errs, validateRequestedBy(by, at.Child("requestedBy"))...)

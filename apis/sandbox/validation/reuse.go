@@ -10,6 +10,9 @@ import (
 // minReusedMemory leaves room for lowering the request at each reuse.
 const minReusedMemory = 1 << 20
 
+const readinessIsOurs = "cannot be combined with readiness, because the server checks the tool server itself: " +
+	"remove readiness"
+
 func validateReuse(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorList {
 	memory, requested := spec.Resources.Requests[corev1.ResourceMemory]
 	if !requested {
@@ -29,7 +32,7 @@ func validateReuse(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorLi
 		why = "allows only the tool server's port, because others cannot refuse earlier callers: " +
 			"remove them from ports and use previews"
 	case spec.Readiness != nil:
-		why = "cannot be combined with readiness, because the server checks the tool server itself: remove readiness"
+		why = readinessIsOurs
 	case memory.Value() < minReusedMemory:
 		why = "needs a memory request: set resources.requests.memory to at least 1Mi"
 	default:

@@ -70,6 +70,9 @@ func validateAllowedSettings(spec *sandbox.SandboxClassSpec, at *field.Path) fie
 	if spec.ToolServer == nil {
 		errs = append(errs, field.Forbidden(at, "needs toolServer: add toolServer: {}, or drop allowedSettings"))
 	}
+	if allowed.Groups {
+		errs = append(errs, validateGroupsAllowed(spec, at.Child("groups"))...)
+	}
 	for i, pattern := range allowed.Images {
 		if _, err := patterns.ParseImage(pattern); err != nil {
 			errs = append(errs, field.Invalid(at.Child("images").Index(i), pattern, err.Error()))

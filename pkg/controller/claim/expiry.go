@@ -40,7 +40,11 @@ func (r *Reconciler) expire(ctx context.Context, cached *v1alpha1.SandboxClaim, 
 			return reconcile.Result{}, err
 		}
 	}
-	expiry, after := r.due(claim, s, runtime)
+	group, err := groupOf(ctx, r.Own.Live, claim)
+	if err != nil {
+		return reconcile.Result{}, err
+	}
+	expiry, after := r.due(claim, s, group, runtime)
 	if !expiry.Delete {
 		return reconcile.Result{RequeueAfter: setup.Soonest(after, setup.Soon)}, nil // it was used meanwhile
 	}
@@ -80,6 +84,12 @@ func (r *Reconciler) recordExpired(claim *v1alpha1.SandboxClaim, runtime *omniav
 		event.Reason, why = reasonReleased, "its conversation has ended and its grace period expired at "+at(claim.Status.ReleaseAt.Time)
 	case lifecycle.ExpiredStopped:
 		event.Reason, why = reasonReleased, "its caller asked it to end at "+at(claim.Status.Stop.At.Time)
+	case lifecycle.ExpiredGroup:
+		why = "another member of its group has ended"
+	case lifecycle.ExpiredUnfit:
+		event.Type = corev1.EventTypeWarning
+		why = "the cluster cannot hold all pods of its group: " +
+			v1alpha1.ReadyCondition(claim.Status.Conditions).Message
 	case lifecycle.ExpiredUnsaved:
 		event.Type = corev1.EventTypeWarning
 		why = lifecycle.SuspensionFailure(claim)

@@ -80,8 +80,13 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request) (
 	if err != nil {
 		return reconcile.Result{}, client.IgnoreNotFound(err)
 	}
-	expiry, _ := r.due(claim, s, runtime)
-	if expiry.WasAskedFor() && claim.Spec.TargetPath == "" { // It depends on the claim alone, which the delete checks.
+	group, err := groupOf(ctx, r.Own, claim)
+	if err != nil {
+		return reconcile.Result{}, err
+	}
+	expiry, _ := r.due(claim, s, group, runtime)
+	if expiry.WasAskedFor() && claim.Spec.TargetPath == "" && len(group) == 0 {
+		// It depends on the claim alone, which the delete checks.
 		return r.end(ctx, claim, runtime, expiry)
 	}
 	if expiry.Delete {
@@ -90,11 +95,13 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request) (
 	if wait, err := r.promoteFirst(ctx, claim, runtime, expiry); err != nil || wait > 0 {
 		return reconcile.Result{RequeueAfter: wait}, err
 	}
-	return r.update(ctx, claim, s, runtime, expiry)
+	return r.update(ctx, claim, s, group, runtime, expiry)
 }
 
 // update writes the status of a claim that stays, and then suspends its Sandbox if it sleeps.
-func (r *Reconciler) update(ctx context.Context, claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, runtime *omniav1alpha1.AgentRuntime, expiry lifecycle.Expiry) (_ reconcile.Result, err error) {
+func (r *Reconciler) update(ctx context.Context, claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox,
+	group lifecycle.Group, runtime *omniav1alpha1.AgentRuntime,
+	expiry lifecycle.Expiry) (_ reconcile.Result, err error) {
 	ctx, span := r.JoinClaim(ctx, claim, spans.Reconcile)
 	defer func() {
 		span.Stands(string(claim.UID), string(claim.Status.Phase), v1alpha1.ReadyCondition(claim.Status.Conditions).Reason)
@@ -125,7 +132,7 @@ func (r *Reconciler) update(ctx context.Context, claim *v1alpha1.SandboxClaim, s
 	if err := r.suspend(ctx, claim, s); err != nil {
 		return reconcile.Result{}, err
 	}
-	next, after := r.due(claim, s, runtime)
+	next, after := r.due(claim, s, group, runtime)
 	if abandoned, _ := r.abandoned(claim); abandoned && lifecycle.Withdrawable(claim) || next.Due() || next.Stop != nil {
 		return reconcile.Result{RequeueAfter: atOnce}, nil
 	}

@@ -14,8 +14,13 @@ import (
 )
 
 // due says what is due for a claim, or after how long to ask again. Its Sandbox may be nil.
-func (r *Reconciler) due(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, runtime *omniav1alpha1.AgentRuntime) (lifecycle.Expiry, time.Duration) {
+func (r *Reconciler) due(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, group lifecycle.Group,
+	runtime *omniav1alpha1.AgentRuntime) (lifecycle.Expiry, time.Duration) {
 	abandoned, leaseEnds := r.abandoned(claim)
+	if claim.Group() != nil {
+		expiry, after := group.Expire(claim, s, runtime, r.Clock.Now())
+		return expiry, setup.Soonest(leaseEnds, after)
+	}
 	sleep := lifecycle.Sleep{Sandbox: s, Abandoned: abandoned, Retention: r.Workspaces.SessionRetention, StoreSince: r.StoreSince}
 	expiry, after := sleep.Expire(claim, runtime, r.Clock.Now())
 	return expiry, setup.Soonest(leaseEnds, after)

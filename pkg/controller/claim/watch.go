@@ -25,8 +25,13 @@ const workers = 16
 // Add adds the controller to the manager.
 func Add(to setup.Clusters) error {
 	r := &Reconciler{Clusters: to}
-	err := builder.ControllerManagedBy(to.Manager).Named("sandboxclaim").WithOptions(to.Options(workers)).
-		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxClaim{}, setup.Itself, waitedForFirst)).
+	// The context only matters for a cache that has started.
+	err := to.Own.Cache.IndexField(context.Background(), &v1alpha1.SandboxClaim{}, bySession, sessionOfMember)
+	if err != nil {
+		return fmt.Errorf("indexing the members of groups: %w", err)
+	}
+	err = builder.ControllerManagedBy(to.Manager).Named("sandboxclaim").WithOptions(to.Options(workers)).
+		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxClaim{}, r.withGroup, waitedForFirst)).
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.Sandbox{}, boundClaim, readyFirst, affectsClaim())).
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.ProjectVersion{}, waitingToEnd, nil)).
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxSnapshot{}, waitingToSuspend, nil)).

@@ -76,6 +76,9 @@ func recordPhase(to setup.Events, before, claim *v1alpha1.SandboxClaim, runtime 
 			return // that a claim becomes Bound is normal, and its status shows it
 		}
 	case v1alpha1.PhaseQueued, v1alpha1.PhaseCompleted:
+		if is.Reason == v1alpha1.ReasonWaitingForGroup {
+			return // all but the last member of every group pass through this
+		}
 	case v1alpha1.PhaseFailed:
 		event.Type = corev1.EventTypeWarning
 		to.Tell(setup.Event{

@@ -98,7 +98,7 @@ func affectsPlaces() predicate.TypedPredicate[*v1alpha1.Sandbox] {
 				return true
 			}
 			if before.Spec.Reuses != after.Spec.Reuses ||
-				after.Reusable() && (lifecycle.IsFree(after) || lifecycle.LacksCapacity(after)) {
+				after.Guarded() && (lifecycle.IsFree(after) || lifecycle.LacksCapacity(after)) {
 				return true
 			}
 			return lifecycle.IsFree(before) && (!lifecycle.IsFree(after) || before.Status.Phase != after.Status.Phase ||

@@ -62,6 +62,7 @@ func (r *Reconciler) egressOf(ctx context.Context, by client.Reader, s *v1alpha1
 		}
 	}
 	rules, faults := hostobjects.Egress(s, services, r.Network.Resolver)
+	rules = append(rules, hostobjects.ToPeers(s)...)
 	if s.CallsServer() {
 		rules = append(rules, hostobjects.ToPodEndpoint(r.ServerNamespace, r.Network.PodPort, r.Network.PodEndpointCIDRs))
 	}

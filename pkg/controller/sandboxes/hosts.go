@@ -45,7 +45,7 @@ func (w *work) awaitHosts(pod *corev1.Pod) lifecycle.Obstacle {
 	if hosts == nil || hosts.InForce || serves || !hostobjects.PodReady(pod) {
 		return lifecycle.Obstacle{}
 	}
-	return lifecycle.HostsUnconfirmed(hosts)
+	return lifecycle.HostsUnconfirmed(hosts.Message)
 }
 
 // confirmHosts asks the proxy in the background about the list with which a Sandbox is stored, unless that is in force.

@@ -3,6 +3,7 @@ package sandboxes
 import (
 	"context"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -16,17 +17,18 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/metrics"
 )
 
-// open sends the container of a reusable pod its order in the background, and records it once it serves.
+// open sends the container of a guarded pod its order in the background, and records it once it serves.
 func (r *Reconciler) open(facts reuse.Facts) *reuse.Discard {
 	s, use, key := facts.Sandbox, facts.NextUse(), client.ObjectKeyFromObject(facts.Sandbox)
 	switch sent := r.orders.Get(key, use); {
 	case sent == nil:
-		r.orders.Run(key, use, r.sendOrder(s.DeepCopy(), use, facts.Pod.Status.PodIPs[0].IP))
+		r.orders.Run(key, use, r.sendOrder(s.DeepCopy(), use, toolServerAt(s, facts.Pod)))
 		return nil
 	case sent.Failure != nil:
 		return &reuse.Discard{Reason: reuse.CleaningFailed, Message: sent.Failure.Message}
 	case !sent.Done:
 		return nil
+	case !s.Reusable():
 	case s.Unclean():
 		r.notRestarted.Delete(classOf(s))
 	case s.Status.Use == nil && sent.Original == "":
@@ -38,12 +40,16 @@ func (r *Reconciler) open(facts reuse.Facts) *reuse.Discard {
 	return nil
 }
 
-// sendOrder returns the attempt to give a Sandbox this use.
-func (r *Reconciler) sendOrder(s *v1alpha1.Sandbox, use v1alpha1.SandboxUse, podIP string) transfers.Attempt {
+// toolServerAt returns the address of the tool server in a pod that runs.
+func toolServerAt(s *v1alpha1.Sandbox, pod *corev1.Pod) string {
 	port, _ := s.Spec.Class.ToolPort()
-	address := hostobjects.Addresses(s, podIP)[port.Name]
+	return hostobjects.Addresses(s, pod.Status.PodIPs[0].IP)[port.Name]
+}
+
+// sendOrder returns the attempt to give a Sandbox this use.
+func (r *Reconciler) sendOrder(s *v1alpha1.Sandbox, use v1alpha1.SandboxUse, address string) transfers.Attempt {
 	seal, _ := r.Keys().Find(use.KeyID) // without it, the pod is discarded
-	order := poduse.Order{Number: use.Number, ID: reuse.ID(&use, r.Keys), Record: s.Status.Use == nil}
+	order := poduse.Order{Number: use.Number, ID: reuse.ID(&use, r.Keys), Record: s.Status.Use == nil && s.Reusable()}
 	if s.Unclean() {
 		order.Restore = use.Original
 		order.OtherImage = s.ChangingImage()

@@ -141,7 +141,7 @@ func (r *Reconciler) awaitClaim(ctx context.Context, w *work, pod *corev1.Pod) e
 func (r *Reconciler) createFirstAdmitted(ctx context.Context, w *work, forms ...*corev1.Pod) (*corev1.Pod, lifecycle.Obstacle, error) {
 	var refused lifecycle.Obstacle
 	for _, pod := range forms {
-		if w.sandbox.Reusable() {
+		if w.sandbox.Guarded() {
 			reuse.Enable(pod, w.sandbox, r.Keys().Newest())
 		}
 		existing := &corev1.Pod{}

@@ -85,8 +85,10 @@ type Reconciler struct {
 	toolServers *toolServers
 	// restores has the snapshots that are being restored.
 	restores transfers.Table
-	// orders has the orders that are being sent to reusable pods.
+	// orders has the orders that are being sent to guarded pods.
 	orders transfers.Table
+	// rosters has the names that were last sent to each member of a group.
+	rosters transfers.Table
 	// confirmations has the lists of hosts that askProxy is waiting for.
 	confirmations transfers.Table
 	askProxy      func(context.Context, *v1alpha1.Sandbox) error
@@ -170,6 +172,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 func (r *Reconciler) forgetTransfers(key client.ObjectKey) {
 	r.restores.Forget(key)
 	r.orders.Forget(key)
+	r.rosters.Forget(key)
 	r.confirmations.Forget(key)
 }
 
@@ -227,7 +230,7 @@ func (r *Reconciler) advance(ctx context.Context, w *work) (lifecycle.Observed, 
 		return seen, err
 	}
 	if pod != nil && !seen.Obstacle.Exists() {
-		if !s.Reusable() {
+		if !s.Guarded() {
 			pod = r.withOwnReadiness(w, pod)
 		} else if pod, err = r.advanceUse(ctx, w, pod); err != nil {
 			return seen, err
@@ -241,7 +244,9 @@ func (r *Reconciler) advance(ctx context.Context, w *work) (lifecycle.Observed, 
 	if pod != nil && !seen.Obstacle.Exists() {
 		r.learnUserFiles(ctx, s, pod)
 		r.noteRestarts(w, pod)
-		if seen.Obstacle = w.awaitHosts(pod); !seen.Obstacle.Exists() {
+		joining, err := r.joinGroup(ctx, w, pod)
+		seen.Obstacle = cmp.Or(w.awaitHosts(pod), joining)
+		if err == nil && !seen.Obstacle.Exists() {
 			seen.Obstacle, err = r.restoreSnapshot(ctx, w, pod)
 		}
 		if err == nil && !seen.Obstacle.Exists() {

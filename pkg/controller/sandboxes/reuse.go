@@ -93,7 +93,7 @@ func (r *Reconciler) whyNotReusable(ctx context.Context, s *v1alpha1.Sandbox, cl
 	return facts.AtClaimEnd()
 }
 
-// advanceUse takes the next step for a reusable pod. It returns a copy that is not ready until its container may serve.
+// advanceUse takes the next step for a guarded pod. It returns a copy that is not ready until its container may serve.
 func (r *Reconciler) advanceUse(ctx context.Context, w *work, pod *corev1.Pod) (_ *corev1.Pod, err error) {
 	s, facts := w.sandbox, r.reuseFacts(w.sandbox, pod)
 	w.requeueAfter = setup.Soonest(w.requeueAfter, keyRecheck)
@@ -144,6 +144,7 @@ func notReady(pod *corev1.Pod) *corev1.Pod {
 // reportReuse sets the condition ReuseUnavailable while the restarts of a Sandbox's class keep failing.
 func (r *Reconciler) reportReuse(s *v1alpha1.Sandbox) {
 	switch failures := r.restartFailuresOf(s); {
+	case !s.Reusable():
 	case s.Status.Use != nil && s.Status.Use.Original == "": // open has set it for good
 	case failures.count >= maxNotRestarted:
 		r.setReuseUnavailable(s, reuse.NotRestarted, fmt.Sprintf(

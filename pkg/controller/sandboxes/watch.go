@@ -72,7 +72,7 @@ func Add(ctx context.Context, to setup.Clusters, egress *proxies.Reconciler, fou
 		WatchesRawSource(setup.Watch(own, &v1alpha1.SandboxClaim{}, sandboxOfClaim, nil,
 			predicate.Or(claimEnds(), hostsReplaced()))).
 		WatchesRawSource(setup.Watch(own, &v1alpha1.AgentSession{}, sandboxOfSession, nil, sessionGoes())).
-		WatchesRawSource(setup.Watch(host, &corev1.Pod{}, sandboxOf, podPriority, r.rememberLastState(), podStateChanged())).
+		WatchesRawSource(setup.Watch(host, &corev1.Pod{}, r.withGroup, podPriority, r.rememberLastState(), podStateChanged())).
 		WatchesRawSource(setup.Watch(host, &discoveryv1.EndpointSlice{}, sandboxOf, nil, changed[*discoveryv1.EndpointSlice]())).
 		WatchesRawSource(setup.Watch(host, &corev1.Service{}, sandboxOf, nil, changed[*corev1.Service]())).
 		WatchesRawSource(setup.Watch(host, &corev1.Service{}, r.allowing, nil, targetsChanged())).
@@ -84,6 +84,7 @@ func Add(ctx context.Context, to setup.Clusters, egress *proxies.Reconciler, fou
 		WatchesRawSource(source.Func(r.toolServers.start)).
 		WatchesRawSource(&r.restores).
 		WatchesRawSource(&r.orders).
+		WatchesRawSource(&r.rosters).
 		WatchesRawSource(&r.confirmations).
 		Complete(r)
 	if err != nil {
@@ -107,6 +108,7 @@ func addIndexes(ctx context.Context, to setup.Clusters) error {
 		{to.Host, &discoveryv1.EndpointSlice{}, bySandbox, nameOf},
 		{to.Host, &networkingv1.NetworkPolicy{}, bySelected, selectedBy},
 		{to.Own, &v1alpha1.Sandbox{}, byAllowedService, allowedServices},
+		{to.Own, &v1alpha1.Sandbox{}, byGroup, groupUID},
 		{to.Own, &v1alpha1.SandboxClaim{}, byAwaitedPod, awaitedPod},
 	} {
 		if err := index.in.Cache.IndexField(ctx, index.object, index.by, index.values); err != nil {

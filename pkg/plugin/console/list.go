@@ -3,8 +3,11 @@ package console
 import (
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
 const pageSize = 100
@@ -30,10 +33,28 @@ func (c *Console) claimList(r *http.Request) (view, error) {
 	page := &listPage{Heading: "Sandboxes", Path: "/sandboxes", OwnerColumn: "Runtime", ForColumn: "Session", Command: "kubectl sandbox run --keep"}
 	claims, problem := c.claims.all(r.Context())
 	now := c.Clock.Now()
-	for _, claim := range claims {
+	for _, claim := range withGroupsTogether(claims) {
 		page.Rows = append(page.Rows, claimRow(claim, now))
 	}
 	return page.filtered(r, problem), nil
+}
+
+// withGroupsTogether moves the members of each group up to its first one.
+func withGroupsTogether(claims []*v1alpha1.SandboxClaim) []*v1alpha1.SandboxClaim {
+	type session struct{ namespace, runtime, id string }
+	first := map[session]int{}
+	runs := make([][]*v1alpha1.SandboxClaim, len(claims))
+	for i, claim := range claims {
+		if claim.Group() != nil {
+			key := session{claim.Namespace, claim.RuntimeName(), claim.Spec.SessionID}
+			if _, seen := first[key]; !seen {
+				first[key] = i
+			}
+			i = first[key]
+		}
+		runs[i] = append(runs[i], claim)
+	}
+	return slices.Concat(runs...)
 }
 
 func (c *Console) sessionList(r *http.Request) (view, error) {

@@ -56,6 +56,9 @@ func (r *ReleaseREST) Create(ctx context.Context, name string, obj runtime.Objec
 	if err != nil {
 		return nil, err
 	}
+	if claims, err = r.claims.withWholeGroup(ctx, claims); err != nil {
+		return nil, err
+	}
 	body.Status = sandbox.SandboxReleaseStatus{}
 	if len(claims) > 0 {
 		audit.AddAuditAnnotation(ctx, AuditAnnotation, namesOf(claims))

@@ -1,6 +1,7 @@
 package claims
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -85,19 +86,24 @@ func (strategy) PrepareForUpdate(_ context.Context, obj, old runtime.Object) {
 	claim.Status = before.Status
 	claim.Generation = before.Generation
 	// A client that does not know these fields must still be able to update the claim.
-	if claim.Spec.Settings == nil {
-		claim.Spec.Settings = before.Spec.Settings
-	}
-	if claim.Spec.SnapshotRef == nil && before.Spec.SnapshotRef != nil {
-		claim.Spec.SnapshotRef = before.Spec.SnapshotRef
-		claim.Spec.Settings = before.Spec.Settings
-	}
-	if before.Spec.Settings != nil && before.Spec.Settings.Hosts != nil && claim.Spec.Settings.Hosts == nil {
-		claim.Spec.Settings = before.Spec.Settings
-	}
+	claim.Spec.SnapshotRef = cmp.Or(claim.Spec.SnapshotRef, before.Spec.SnapshotRef)
+	claim.Spec.Settings = withNewerSettings(claim.Spec.Settings, before.Spec.Settings)
 	if !apiequality.Semantic.DeepEqual(claim.Spec, before.Spec) {
 		claim.Generation++
 	}
+}
+
+// withNewerSettings restores the settings that a client of an earlier release leaves out.
+func withNewerSettings(sent, stored *sandbox.SandboxSettings) *sandbox.SandboxSettings {
+	if sent == nil || stored == nil {
+		return cmp.Or(sent, stored)
+	}
+	out := *sent
+	out.Snapshot = cmp.Or(out.Snapshot, stored.Snapshot)
+	out.SharedMemory = cmp.Or(out.SharedMemory, stored.SharedMemory)
+	out.Hosts = cmp.Or(out.Hosts, stored.Hosts)
+	out.Group = cmp.Or(out.Group, stored.Group)
+	return &out
 }
 
 func (strategy) ValidateUpdate(_ context.Context, obj, old runtime.Object) field.ErrorList {
@@ -147,6 +153,7 @@ func keepForStatus(claim, before *sandbox.SandboxClaim) {
 	if claim.Status.Hosts == nil { // nor this one, without which a new Sandbox would reach more
 		claim.Status.Hosts = before.Status.Hosts
 	}
+	claim.Status.GroupUID = cmp.Or(before.Status.GroupUID, claim.Status.GroupUID)
 	claim.Status.Conditions = keepProvenance(claim.Status.Conditions, before.Status.Conditions)
 }
 

@@ -105,8 +105,11 @@ func (r *TouchREST) write(ctx context.Context, claim *sandbox.SandboxClaim, spec
 	if claim, err = r.claims.markReported(ctx, claim, spec.ReportedDisruption); err != nil {
 		return nil, err
 	}
-	if claim, err = r.claims.ChangeLifetime(ctx, claim,
-		lifecycle.Lifetime{KeepUntil: spec.KeepUntil, EndAt: spec.EndAt}.Set); err != nil {
+	lifetime := lifecycle.Lifetime{KeepUntil: spec.KeepUntil, EndAt: spec.EndAt}
+	if claim, err = r.claims.ChangeLifetime(ctx, claim, lifetime.Set); err != nil {
+		return nil, err
+	}
+	if err := r.claims.shareLifetime(ctx, claim, lifetime); err != nil {
 		return nil, err
 	}
 	if !spec.KeepRelease {

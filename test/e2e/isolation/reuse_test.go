@@ -13,6 +13,21 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
+func (s *sandbox) useID() string {
+	touch := &v1alpha1.SandboxTouch{Spec: v1alpha1.SandboxTouchSpec{FindPod: true}}
+	claims := s.agent.SandboxV1alpha1().SandboxClaims(s.namespace)
+	answer, err := claims.Touch(s.t.Context(), s.claim.Name, touch, metav1.CreateOptions{})
+	require.NoError(s.t, err)
+	return answer.Status.UseID
+}
+
+// presenting runs a command through the sandbox's tool server, over a connection that presents an ID.
+func (s *sandbox) presenting(dial poduse.DialFunc, id string) error {
+	_, err := dialing(poduse.Presenting(dial)).Call(poduse.WithID(s.t.Context(), id),
+		"http://"+s.pod.Status.PodIP+":"+toolPort+"/mcp", "run_command", `{"args":["/attacker","noop"]}`)
+	return err
+}
+
 func TestReuse_TheNextClaim_IsAsIsolatedAsTheFirst(t *testing.T) {
 	t.Parallel()
 	const reused = "reused"
@@ -22,14 +37,7 @@ func TestReuse_TheNextClaim_IsAsIsolatedAsTheFirst(t *testing.T) {
 		framework.AsRoot(s)
 	}})
 	neighbour, first := w.bound(plain, "neighbour"), w.bound(reused, "first")
-	idOf := func(s *sandbox) string {
-		touch := &v1alpha1.SandboxTouch{Spec: v1alpha1.SandboxTouchSpec{FindPod: true}}
-		claims := w.agent.SandboxV1alpha1().SandboxClaims(w.namespace)
-		answer, err := claims.Touch(t.Context(), s.claim.Name, touch, metav1.CreateOptions{})
-		require.NoError(t, err)
-		return answer.Status.UseID
-	}
-	earlierID := idOf(first)
+	earlierID := first.useID()
 	require.NoError(t, w.Client.Delete(t.Context(), first.claim))
 	_, err := w.Kubectl(t.Context(), "wait", "sbx", first.claim.Status.SandboxName, "--namespace", w.namespace,
 		"--for=jsonpath={.spec.reuses}=1")
@@ -42,12 +50,8 @@ func TestReuse_TheNextClaim_IsAsIsolatedAsTheFirst(t *testing.T) {
 	require.Equal(t, first.pod.UID, second.pod.UID)
 	require.Equal(t, registryImage(otherPort), second.pod.Spec.Containers[0].Image)
 
-	call := func(id string) error {
-		_, err := dialing(poduse.Presenting((&net.Dialer{}).DialContext)).Call(poduse.WithID(t.Context(), id),
-			"http://"+second.pod.Status.PodIP+":"+toolPort+"/mcp", "run_command", `{"args":["/attacker","noop"]}`)
-		return err
-	}
-	require.NoError(t, call(idOf(second)))
+	call := func(id string) error { return second.presenting((&net.Dialer{}).DialContext, id) }
+	require.NoError(t, call(second.useID()))
 	assert.ErrorContains(t, call(earlierID), poduse.ErrRefused.Error())
 	assert.ErrorContains(t, call(""), "serves only its current claim")
 	second.shut(t, []target{

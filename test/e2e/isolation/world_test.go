@@ -137,7 +137,10 @@ func (w *world) waits(name, session string) string {
 
 // asksFor sends one acquire that does not wait.
 func (w *world) asksFor(name, session string, settings *v1alpha1.SandboxSettings) (*v1alpha1.SandboxAcquire, error) {
-	body := acquireOf(name, session, settings)
+	return w.asks(acquireOf(name, session, settings))
+}
+
+func (w *world) asks(body *v1alpha1.SandboxAcquire) (*v1alpha1.SandboxAcquire, error) {
 	body.Spec.WaitSeconds = ptr.To[int32](0)
 	claims := w.agent.SandboxV1alpha1().SandboxClaims(w.namespace)
 	return claims.Acquire(w.t.Context(), v1alpha1.AnyClaim, body, metav1.CreateOptions{})

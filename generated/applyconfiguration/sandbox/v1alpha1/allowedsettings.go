@@ -24,6 +24,8 @@ type AllowedSettingsApplyConfiguration struct {
 	MaxMemory *resource.Quantity `json:"maxMemory,omitempty"`
 	// maxDisk is the largest settings.disk.
 	MaxDisk *resource.Quantity `json:"maxDisk,omitempty"`
+	// groups permits settings.group. The class must have fullRoot and gatewayOnly.
+	Groups *bool `json:"groups,omitempty"`
 }
 
 // AllowedSettingsApplyConfiguration constructs a declarative configuration of the AllowedSettings type for use with
@@ -63,5 +65,13 @@ func (b *AllowedSettingsApplyConfiguration) WithMaxMemory(value resource.Quantit
 // If called multiple times, the MaxDisk field is set to the value of the last call.
 func (b *AllowedSettingsApplyConfiguration) WithMaxDisk(value resource.Quantity) *AllowedSettingsApplyConfiguration {
 	b.MaxDisk = &value
+	return b
+}
+
+// WithGroups sets the Groups field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Groups field is set to the value of the last call.
+func (b *AllowedSettingsApplyConfiguration) WithGroups(value bool) *AllowedSettingsApplyConfiguration {
+	b.Groups = &value
 	return b
 }

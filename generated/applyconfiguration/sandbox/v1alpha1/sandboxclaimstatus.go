@@ -29,6 +29,9 @@ type SandboxClaimStatusApplyConfiguration struct {
 	SandboxUID *types.UID `json:"sandboxUID,omitempty"`
 	// reuses is how many earlier claims have used that Sandbox. It is zero unless the class has reuse.
 	Reuses *int32 `json:"reuses,omitempty"`
+	// groupUID identifies the group of spec.settings.group, once that has been admitted. From then on, the claim ends
+	// when any other member does.
+	GroupUID *types.UID `json:"groupUID,omitempty"`
 	// queuedAt is when the claim was created. Claims are admitted in this order, with the UID as a tie-breaker.
 	QueuedAt *v1.MicroTime `json:"queuedAt,omitempty"`
 	// boundAt is when the claim first became Bound; unset if it never was.
@@ -147,6 +150,14 @@ func (b *SandboxClaimStatusApplyConfiguration) WithSandboxUID(value types.UID) *
 // If called multiple times, the Reuses field is set to the value of the last call.
 func (b *SandboxClaimStatusApplyConfiguration) WithReuses(value int32) *SandboxClaimStatusApplyConfiguration {
 	b.Reuses = &value
+	return b
+}
+
+// WithGroupUID sets the GroupUID field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the GroupUID field is set to the value of the last call.
+func (b *SandboxClaimStatusApplyConfiguration) WithGroupUID(value types.UID) *SandboxClaimStatusApplyConfiguration {
+	b.GroupUID = &value
 	return b
 }
 

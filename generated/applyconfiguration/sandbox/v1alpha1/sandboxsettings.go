@@ -13,8 +13,8 @@ import (
 // with apply.
 //
 // SandboxSettings are the options that a caller can choose for a new sandbox. A pool can serve the request unless image,
-// cpu, memory, disk, sharedMemory or noNetwork make the sandbox differ from the pool's. If the claim already exists
-// with different settings, the acquire fails with DeclarationMismatch.
+// cpu, memory, disk, sharedMemory, noNetwork or group make the sandbox differ from the pool's. If the claim already
+// exists with different settings, the acquire fails with DeclarationMismatch.
 type SandboxSettingsApplyConfiguration struct {
 	// variables are environment variables for every command (at most 128, and 32 KiB in total). The class must have toolServer.
 	// They are stored encrypted and never returned. However, the sandbox can read them, and therefore so can anyone who may use its
@@ -53,6 +53,9 @@ type SandboxSettingsApplyConfiguration struct {
 	// have toolServer, and allow neither DNS nor Services. sandboxclaims/hosts replaces the list. A repeated acquire
 	// may give the first list or the current one, and keeps the current one.
 	Hosts *AllowedHostsApplyConfiguration `json:"hosts,omitempty"`
+	// group makes the sandbox the member of a group that the handle's instance names. The class must have
+	// allowedSettings.groups. A session has at most one group at a time.
+	Group *SandboxGroupApplyConfiguration `json:"group,omitempty"`
 }
 
 // SandboxSettingsApplyConfiguration constructs a declarative configuration of the SandboxSettings type for use with
@@ -182,5 +185,13 @@ func (b *SandboxSettingsApplyConfiguration) WithSharedMemory(value resource.Quan
 // If called multiple times, the Hosts field is set to the value of the last call.
 func (b *SandboxSettingsApplyConfiguration) WithHosts(value *AllowedHostsApplyConfiguration) *SandboxSettingsApplyConfiguration {
 	b.Hosts = value
+	return b
+}
+
+// WithGroup sets the Group field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Group field is set to the value of the last call.
+func (b *SandboxSettingsApplyConfiguration) WithGroup(value *SandboxGroupApplyConfiguration) *SandboxSettingsApplyConfiguration {
+	b.Group = value
 	return b
 }

@@ -38,6 +38,8 @@ type SandboxSpecApplyConfiguration struct {
 	ClaimRef *ClaimReferenceApplyConfiguration `json:"claimRef,omitempty"`
 	// reuses is how many earlier claims have used the Sandbox. It grows by one in the write that clears claimRef.
 	Reuses *int32 `json:"reuses,omitempty"`
+	// group is set if the Sandbox is a member of a group.
+	Group *GroupMembershipApplyConfiguration `json:"group,omitempty"`
 	// agentRef names the Agent whose session the Sandbox runs. It is set instead of agentRuntimeRef, sandbox and classRef. Such a
 	// Sandbox has no Service, accepts no connections, and runs its pod only once.
 	AgentRef *AgentReferenceApplyConfiguration `json:"agentRef,omitempty"`
@@ -139,6 +141,14 @@ func (b *SandboxSpecApplyConfiguration) WithClaimRef(value *ClaimReferenceApplyC
 // If called multiple times, the Reuses field is set to the value of the last call.
 func (b *SandboxSpecApplyConfiguration) WithReuses(value int32) *SandboxSpecApplyConfiguration {
 	b.Reuses = &value
+	return b
+}
+
+// WithGroup sets the Group field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Group field is set to the value of the last call.
+func (b *SandboxSpecApplyConfiguration) WithGroup(value *GroupMembershipApplyConfiguration) *SandboxSpecApplyConfiguration {
+	b.Group = value
 	return b
 }
 

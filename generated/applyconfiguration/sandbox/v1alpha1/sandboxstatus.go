@@ -46,7 +46,7 @@ type SandboxStatusApplyConfiguration struct {
 	Restored *RestoredContainerApplyConfiguration `json:"restored,omitempty"`
 	// freedAt is when its previous claim ended, or its image was last changed; unset if neither has happened.
 	FreedAt *v1.MicroTime `json:"freedAt,omitempty"`
-	// use describes the last container that the server has allowed to serve. It is set only if the class has reuse.
+	// use describes the last container that the server has allowed to serve. It is set only with reuse or in a group.
 	Use *SandboxUseApplyConfiguration `json:"use,omitempty"`
 	// lastDisruption is the most recent loss of its processes or files since it was bound to its claim.
 	LastDisruption *DisruptionApplyConfiguration `json:"lastDisruption,omitempty"`

@@ -12,7 +12,7 @@ import (
 // SandboxUseApplyConfiguration represents a declarative configuration of the SandboxUse type for use
 // with apply.
 //
-// SandboxUse describes one container of a pod that can be reused.
+// SandboxUse describes one container of a pod that can be reused, or that is in a group.
 type SandboxUseApplyConfiguration struct {
 	// number is the Sandbox's spec.reuses at the time. If it is lower now, the container is an earlier claim's.
 	Number *int32 `json:"number,omitempty"`

@@ -4,7 +4,6 @@
 package acquire
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -188,6 +187,8 @@ func (r *REST) begin(ctx context.Context, owner *omniav1alpha1.AgentRuntime, nam
 			keepWaiting:     spec.KeepWaiting,
 			fork:            spec.Fork,
 			asksForHosts:    asked.Hosts != nil,
+			asksForGroup:    asked.Group != nil,
+			onlySandbox:     lifecycle.SandboxOf(spec.Handle) == v1alpha1.OnlySandbox,
 			options:         options,
 			dryRun:          dryrun.IsDryRun(options.DryRun),
 		},
@@ -250,7 +251,7 @@ func (a *acquisition) answerWith(ctx context.Context, claim *sandbox.SandboxClai
 		return status, nil
 	}
 	if hosts := claim.Status.Hosts; a.req.asksForHosts && hosts != nil && !hosts.InForce { // it has just been replaced
-		why := cmp.Or(hosts.Message, lifecycle.HostsUnconfirmedMessage)
+		why := lifecycle.HostsUnconfirmed(hosts.Message).Message()
 		return stillPending(status, v1alpha1.ReasonWaitingForEgressProxy, why), nil
 	}
 	if err := a.variables.Deliver(ctx, claim); err != nil {

@@ -27,6 +27,8 @@ type acquireRequest struct {
 	named     bool   // the URL names the claim
 	key       key
 	sandbox   omniav1alpha1.RegistrySandbox
+	// onlySandbox is true if the handle shows that the ToolRegistry declares no other.
+	onlySandbox bool
 
 	mustExist       bool
 	resumeSession   bool
@@ -36,6 +38,7 @@ type acquireRequest struct {
 	keepWaiting     bool
 	fork            bool
 	asksForHosts    bool
+	asksForGroup    bool
 	uid             types.UID // empty if any claim of the handle will do
 	replaces        types.UID // of a Failed claim that the caller wants replaced
 	keepSuspended   bool

@@ -41,7 +41,7 @@ func (a *acquisition) searchFree(fresh *sandbox.SandboxClaim) *search {
 func (s *search) next(want *v1alpha1.SandboxSpec) *v1alpha1.Sandbox {
 	name := lifecycle.SandboxOf(s.claim.Spec.Handle)
 	switch {
-	case s.req.dryRun, s.claim.Spec.TargetPath != "":
+	case s.req.dryRun, s.claim.Spec.TargetPath != "", s.claim.Group() != nil:
 		return nil
 	case s.tried == maxTaken:
 		s.result = claimmetrics.ResultTaken

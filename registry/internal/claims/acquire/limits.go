@@ -63,16 +63,24 @@ type transaction struct {
 	also       func(context.Context, *sandbox.SandboxClaim) error // the second write; nil if there is none
 	free       *v1alpha1.Sandbox                                  // the Sandbox that it binds; nil if it binds none
 	want       *v1alpha1.SandboxSpec                              // what the claim gets; nil if its class does not exist
+	// joins is true if the claim's group has a member already. A full queue admits it, or could fill with half groups.
+	joins bool
 }
 
 // prerequisites are what a new claim depends on, as it was read.
 type prerequisites struct {
-	record *sandbox.WorkspaceDirectory // nil if the handle has none
-	want   *v1alpha1.SandboxSpec       // nil if the class does not exist
-	// revision is when the session's claims were counted.
-	revision int64
+	record  *sandbox.WorkspaceDirectory // nil if the handle has none
+	want    *v1alpha1.SandboxSpec       // nil if the class does not exist
+	session sessionState
 	// sameRecord and sameSpec are true while record, and want and the claim's snapshot, are up to date.
 	sameRecord, sameSpec []txn.Condition
+}
+
+// sessionState describes the other claims of a session, at a revision of etcd.
+type sessionState struct {
+	use      lifecycle.SessionUse
+	group    lifecycle.Group // only if the new claim is to be a member
+	revision int64
 }
 
 // check reads what a new claim depends on, and completes or refuses the claim. It writes nothing.
@@ -81,12 +89,14 @@ func (a *acquisition) check(ctx context.Context, fresh *sandbox.SandboxClaim, ve
 	if err = cmp.Or(err, a.checkRecord(read.record)); err != nil {
 		return read, err
 	}
-	var use lifecycle.SessionUse
-	if use, read.revision, err = a.countSession(ctx, version); err != nil {
+	if read.session, err = a.readSession(ctx, version); err != nil {
+		return read, err
+	}
+	if err := a.checkMember(ctx, fresh, read.session.group, version); err != nil {
 		return read, err
 	}
 	limits := lifecycle.SessionLimits{PerSession: a.terms.owner.MaxPerSession(), Instances: *fresh.Spec.MaxInstances}
-	if limit := lifecycle.FullLimit(use, limits); limit != "" {
+	if limit := lifecycle.FullLimit(read.session.use, limits); limit != "" {
 		return read, sessionFull(limit, fresh, limits)
 	}
 	if read.want, read.sameSpec, err = a.bind(ctx, fresh, version); err != nil {
@@ -108,14 +118,14 @@ func (a *acquisition) prepare(ctx context.Context, search *search, fresh *sandbo
 		return transaction{}, err
 	}
 	if !a.terms.mount.Scratch() || read.record != nil && claims.NotScratch(read.record.Spec.Mount) {
-		return transaction{want: read.want, conditions: claims.UnlessJoined(read.revision, read.sameSpec...),
+		return transaction{want: read.want, conditions: claims.UnlessJoined(read.session.revision, read.sameSpec...),
 			also: func(ctx context.Context, claim *sandbox.SandboxClaim) error {
 				return a.workspaces.Directories.Write(ctx, read.record, claim)
 			}}, nil
 	}
 	free := search.next(read.want)
-	out := transaction{conditions: claims.UnlessJoined(read.revision, slices.Concat(read.sameRecord, read.sameSpec)...),
-		free: free, want: read.want}
+	out := transaction{free: free, want: read.want, joins: len(read.session.group) > 0}
+	out.conditions = claims.UnlessJoined(read.session.revision, slices.Concat(read.sameRecord, read.sameSpec)...)
 	if free != nil {
 		out.also = func(ctx context.Context, claim *sandbox.SandboxClaim) error {
 			return a.free.Bind(ctx, free, sandbox.ClaimReference{
@@ -144,7 +154,7 @@ func (a *acquisition) createOnce(ctx context.Context, fresh *sandbox.SandboxClai
 		from.Disruption = ending.Disruption(claims.Versioned(fresh), class, a.terms.owner.IdleTimeout())
 	}
 	if with.free == nil {
-		if err := a.waiters.Backlog.Admit(fresh.Namespace, a.req.key.runtime, a.terms.owner); err != nil {
+		if err := a.waiters.Backlog.Admit(fresh.Namespace, a.req.key.runtime, a.terms.owner); err != nil && !with.joins {
 			return nil, err
 		}
 		lease, _ := lifecycle.ExtendWait(nil, a.req.leaseSeconds(), a.clock.Now())
@@ -163,30 +173,32 @@ func (a *acquisition) createOnce(ctx context.Context, fresh *sandbox.SandboxClai
 	return a.claims.Create(ctx, fresh, from, join, a.req.options)
 }
 
-// countSession counts the other claims of the session, and gives the revision of etcd in which it counted them.
-func (a *acquisition) countSession(ctx context.Context, version string) (lifecycle.SessionUse, int64, error) {
+func (a *acquisition) readSession(ctx context.Context, version string) (sessionState, error) {
 	ctx, span := spans.Start(ctx, spans.CheckLimits)
 	session, err := a.claims.BySession(ctx, a.req.key.runtime, a.req.key.session, version)
 	span.End(err)
 	if err != nil {
-		return lifecycle.SessionUse{}, 0, err
+		return sessionState{}, err
 	}
 	revision, err := strconv.ParseInt(session.ResourceVersion, 10, 64)
 	if err != nil {
-		return lifecycle.SessionUse{}, 0, fmt.Errorf("reading the revision of the session's claims: %w", err)
+		return sessionState{}, fmt.Errorf("reading the revision of the session's claims: %w", err)
 	}
-	var use lifecycle.SessionUse
+	state := sessionState{revision: revision}
+	if a.terms.settings.Group != nil {
+		state.group = claims.GroupIn(session)
+	}
 	for i := range session.Items {
 		other := &session.Items[i]
 		if other.Name == a.req.name || !lifecycle.Live(v1alpha1.Phase(other.Status.Phase), other.DeletionTimestamp != nil) {
 			continue
 		}
-		use.Claims++
+		state.use.Claims++
 		if lifecycle.SandboxOf(other.Spec.Handle) == a.req.sandbox.Name {
-			use.Instances++
+			state.use.Instances++
 		}
 	}
-	return use, revision, nil
+	return state, nil
 }
 
 func sessionFull(limit lifecycle.Limit, claim *sandbox.SandboxClaim, limits lifecycle.SessionLimits) error {
@@ -215,8 +227,8 @@ func (a *acquisition) limitsNow(ctx context.Context, claim *sandbox.SandboxClaim
 // stillFull counts the claims of a Queued claim's session again, and gives the limit that is reached. If none is, the controller is about to admit
 // the claim, or this replica does not know yet that a limit was lowered.
 func (a *acquisition) stillFull(ctx context.Context, claim *sandbox.SandboxClaim) (lifecycle.Limit, error) {
-	use, _, err := a.countSession(ctx, txn.FromStore)
-	return lifecycle.FullLimit(use, a.limitsNow(ctx, claim)), err
+	session, err := a.readSession(ctx, txn.FromStore)
+	return lifecycle.FullLimit(session.use, a.limitsNow(ctx, claim)), err
 }
 
 // refuseFull returns the error for a claim whose session has no room for it, after it has withdrawn the claim.

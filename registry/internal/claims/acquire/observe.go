@@ -98,6 +98,8 @@ func (a *acquisition) facts(ctx context.Context, claim *sandbox.SandboxClaim) (l
 		ByUID: a.req.uid != "", KeepsWaiting: a.req.keepWaiting,
 	}
 	if claim == nil {
+		// If a member has vanished, only the caller who creates the whole group can bring it back.
+		facts.MustExist = facts.MustExist || a.terms.settings.Group != nil && !a.req.asksForGroup
 		facts.Unmigrated = a.awaitsMigration(ctx)
 		return facts, nil
 	}

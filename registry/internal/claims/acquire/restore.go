@@ -59,6 +59,11 @@ func (a *acquisition) settingsOfOrigin(ctx context.Context,
 			"the sandbox to fork has ended, and its settings with it: start from snapshot %s without fork", snapshot.Name)
 	}
 	settings := lifecycle.CurrentSettings(claims.Versioned(origin))
+	if settings.Group != nil {
+		return settings, refusal.New(v1alpha1.StatusReasonSettingNotPermitted, a.req.name,
+			"sandbox %s is a member of a group, which cannot be forked: create a group from snapshots instead",
+			origin.Name)
+	}
 	settings.Snapshot = a.terms.settings.Snapshot
 	if settings.Variables, err = a.variables.Open(origin); err != nil {
 		return settings, refusal.New(v1alpha1.StatusReasonSandboxFailed, a.req.name,

@@ -125,6 +125,8 @@ func (a *acquisition) take(ctx context.Context, step lifecycle.AcquireStep, clai
 		return progress{next: thenStep}, a.withdrawMount(ctx, claim, facts)
 	case lifecycle.StepWithdrawImage:
 		return progress{}, a.withdrawImage(ctx, claim)
+	case lifecycle.StepWithdrawMember:
+		return progress{}, a.withdrawMember(ctx, claim)
 	case lifecycle.RefuseFull:
 		return progress{}, a.refuseFull(ctx, claim, facts.Full)
 	default:

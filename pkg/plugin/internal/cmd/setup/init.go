@@ -44,6 +44,9 @@ const omniaHint = `This cluster has Omnia, so init leaves out the ToolRegistry a
   sandboxes:
     - name: shell
       classRef: {kind: SandboxClass, name: {{.Name}}-shell}
+{{- if .Allowed.Groups}}
+      maxInstances: {{.MaxMembers}}
+{{- end}}
 {{- if .Project}}
       targetPath: {{.ProjectPath}}
 {{- end}}
@@ -52,6 +55,9 @@ and to the spec of the AgentRuntime that refers to it:
 
   sandbox:
     enabled: true
+{{- if .Allowed.Groups}}
+    maxPerSession: {{.MaxMembers}}
+{{- end}}
 {{- template "bindings" .}}
 {{- if .Pool}}
 
@@ -113,6 +119,9 @@ type initOptions struct {
 func (o *initOptions) MaxConcurrent() int {
 	if o.Evaluations {
 		return evaluationsInUse + o.Pool
+	}
+	if o.Allowed.Groups {
+		return v1alpha1.MaxGroupMembers + o.Pool
 	}
 	return sandboxesInUse + o.Pool
 }
@@ -208,7 +217,7 @@ func (o *initOptions) complete(flags *pflag.FlagSet) (err error) {
 	if problems := validation.IsDNS1123Label(o.Name); len(problems) > 0 {
 		return fmt.Errorf("--name is %q: %s", o.Name, problems[0])
 	}
-	if err := cmp.Or(o.completeEvaluations(flags), o.checkProject(flags)); err != nil {
+	if err := cmp.Or(o.completeEvaluations(flags), o.completeGroups(flags), o.checkProject(flags)); err != nil {
 		return err
 	}
 	if o.Reuse && !o.GatewayOnly && flags.Changed("gateway-only") {
@@ -296,7 +305,7 @@ func (o *initOptions) run(cmd *cobra.Command, args []string) error {
 	}
 	// Also without --apply, because the output may be piped to kubectl.
 	if o.FullRoot || o.Snapshots || o.HasWorkspace() {
-		if err := o.followExistingClass(cmd.Context()); err != nil {
+		if err := o.followExistingClass(cmd.Context(), cmd.Flags()); err != nil {
 			return err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/settings"
 )
@@ -30,6 +31,7 @@ var requestedCPU = resource.MustParse("50m")
 type allowedSettings struct {
 	Images                     []string
 	MaxCPU, MaxMemory, MaxDisk string
+	Groups                     bool
 }
 
 func (a *allowedSettings) addFlags(flags *pflag.FlagSet) {
@@ -41,6 +43,8 @@ func (a *allowedSettings) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&a.MaxMemory, "max-memory", "",
 		"The most memory that a caller may ask for"+withImages+defaultMaxMemory)
 	flags.StringVar(&a.MaxDisk, "max-disk", "", "The most disk that a caller may ask for"+withImages+defaultMaxDisk)
+	flags.BoolVar(&a.Groups, "groups", false, "Let a caller create groups of sandboxes that reach each other, such as "+
+		"an application and its database. It implies --full-root and --gateway-only")
 }
 
 func (a *allowedSettings) check(flags *pflag.FlagSet) error {
@@ -69,6 +73,24 @@ func (a *allowedSettings) check(flags *pflag.FlagSet) error {
 	}
 	return cmp.Or(cpuErr, memoryErr, diskErr)
 }
+
+// completeGroups sets what --groups implies.
+func (o *initOptions) completeGroups(flags *pflag.FlagSet) error {
+	switch {
+	case !o.Allowed.Groups:
+		return nil
+	case o.Root, o.Project != "", !o.FullRoot && flags.Changed("full-root"):
+		return errors.New("--groups needs --full-root: leave out --root, --project and --full-root=false")
+	case !o.GatewayOnly && flags.Changed("gateway-only"):
+		return errors.New("--groups needs --gateway-only: leave out --gateway-only=false")
+	}
+	o.FullRoot = true
+	o.GatewayOnly = true
+	return nil
+}
+
+// MaxMembers returns the limit of a session that may have a group.
+func (*initOptions) MaxMembers() int { return v1alpha1.MaxGroupMembers }
 
 // completeAllowed checks the patterns and the maximums, and keeps the class's own size within the latter. Otherwise a
 // caller would get more by asking for nothing. Where the two disagree, a default yields to a flag.

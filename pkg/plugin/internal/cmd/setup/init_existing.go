@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/spf13/pflag"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -17,9 +18,12 @@ type impliedOptions struct {
 }
 
 // followExistingClass keeps init from changing how the sandboxes of an existing class behave.
-func (o *initOptions) followExistingClass(ctx context.Context) error {
+func (o *initOptions) followExistingClass(ctx context.Context, flags *pflag.FlagSet) error {
 	class := &v1alpha1.SandboxClass{}
 	err := o.cluster.Get(ctx, o.Name+"-shell", class)
+	if o.Evaluations && o.GatewayOnly && !flags.Changed("groups") {
+		o.Allowed.Groups = err != nil || ptr.Deref(class.Spec.AllowedSettings, v1alpha1.AllowedSettings{}).Groups
+	}
 	if err == nil {
 		tools := ptr.Deref(class.Spec.ToolServer, v1alpha1.ToolServer{})
 		o.impliedOptions = impliedOptions{class.Spec.Hostname, tools.RemoveStaleLocks, tools.GitBaseline}

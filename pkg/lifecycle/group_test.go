@@ -1,0 +1,141 @@
+package lifecycle
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+)
+
+// trio returns the claims NAME0, NAME1 and NAME2 of a group, which have waited since these seconds.
+func trio(name string, seconds ...int) (members Group) {
+	group := &v1alpha1.SandboxGroup{Members: []v1alpha1.GroupMember{{Name: "m0"}, {Name: "m1"}, {Name: "m2"}}}
+	for i, second := range seconds {
+		claim := waiter(types.UID(fmt.Sprint(name, i)), second, of(name), instances(fmt.Sprint("shell/m", i), 0))
+		claim.Spec.Settings = &v1alpha1.SandboxSettings{Group: group}
+		members = append(members, claim)
+	}
+	return members
+}
+
+// started admits the first few members.
+func started(g Group, count int) Group {
+	for _, claim := range g[:count] {
+		admitted(claim)
+		claim.Status.Phase = v1alpha1.PhaseBound
+		claim.Status.GroupUID = g.uid()
+		claim.Status.LastUsedAt = at(0)
+	}
+	return g
+}
+
+func groupClass() *v1alpha1.SandboxClassSpec {
+	return &v1alpha1.SandboxClassSpec{Reuse: true, Snapshots: true, AllowedSettings: &v1alpha1.AllowedSettings{Groups: true}}
+}
+
+func decideWithGroups(limit int32, claims ...claimList) []Placement {
+	p := placesOf(ceilings(limit, 3), slices.Concat(claims...)...)
+	p.Classes = Classes{{}: groupClass()}
+	p.SetAsideSettled()
+	return p.Decide().Placements
+}
+
+func TestPlaces_AGroupGetsAllItsCapacityOrNone(t *testing.T) {
+	late := claimList{waiter("late", 9)}
+	replaced, refused := started(trio("a", 0, 1, 2), 2), trio("a", 0, 1, 2)
+	replaced[2].UID = "stranger"
+	refused[2].Spec.Settings.Image = "example.com/other"
+	for name, tt := range map[string]struct {
+		limit   int32
+		claims  []claimList
+		created string
+	}{
+		"interleaved groups do not share":    {5, []claimList{trio("a", 0, 2, 5), trio("b", 1, 3, 4)}, "a0 a1 a2"},
+		"nobody overtakes one that waits":    {3, []claimList{{holder("x")}, trio("a", 0, 1, 2), late}, ""},
+		"the rest goes to later claims":      {4, []claimList{trio("a", 0, 1, 20), late}, "a0 a1 a2 late"},
+		"an incomplete one holds up nobody":  {3, []claimList{trio("a", 0, 1), late}, "late"},
+		"nor does one that can never fit":    {2, []claimList{trio("a", 0, 1, 2), late}, "late"},
+		"nor one with a refused member":      {3, []claimList{refused, late}, "late"},
+		"a half admitted one comes first":    {4, []claimList{trio("a", 0, 1, 2), started(trio("b", 3, 4, 5), 1)}, "b1 b2"},
+		"a later claim joins no running one": {9, []claimList{replaced}, ""},
+	} {
+		var created []string
+		for _, placement := range decideWithGroups(tt.limit, tt.claims...) {
+			if placement.Create != nil {
+				created = append(created, string(placement.Claim.UID))
+			}
+		}
+		assert.Equal(t, tt.created, strings.Join(created, " "), name)
+	}
+}
+
+func TestPlaces_AMember_HasItsGroupsUID_AndIsNeitherReusedNorSuspended(t *testing.T) {
+	g := started(trio("a", 0, 1, 2), 2)
+	spec := decideWithGroups(3, g)[0].Create
+	assert.Equal(t, g[0].Status.GroupUID, spec.Group.UID)
+	assert.Equal(t, "m2", spec.Group.Member)
+	assert.False(t, spec.Class.Reuse)
+	assert.False(t, CanSuspend(spec))
+}
+
+func TestGroup_LivesAndEndsAsOne(t *testing.T) {
+	const later = 24 * time.Hour
+	for name, tt := range map[string]struct {
+		change func(own, other *v1alpha1.SandboxClaimStatus)
+		want   ExpiryCause
+	}{
+		"all are idle":    {func(_, _ *v1alpha1.SandboxClaimStatus) {}, ExpiredIdle},
+		"another is used": {func(_, other *v1alpha1.SandboxClaimStatus) { other.LastUsedAt = at(later) }, ""},
+		"another is kept": {func(_, other *v1alpha1.SandboxClaimStatus) { other.KeepUntil = (*metav1.Time)(at(2 * later)) }, ""},
+		"another fails":   {func(_, other *v1alpha1.SandboxClaimStatus) { other.Phase = v1alpha1.PhaseFailed }, ExpiredGroup},
+		"another ends":    {func(_, other *v1alpha1.SandboxClaimStatus) { other.Stop = StopAt(now, false) }, ExpiredGroup},
+		"a use has cancelled another's release": {func(own, other *v1alpha1.SandboxClaimStatus) {
+			own.ReleaseAt, other.LastUsedAt = at(0), at(later)
+		}, ""},
+	} {
+		g := started(trio("a", 0, 1, 2), 3)
+		tt.change(&g[0].Status, &g[1].Status)
+		expiry, _ := GroupOf(g).Expire(g[0], nil, unlimited(), at(later).Time)
+		assert.Equal(t, tt.want, expiry.Cause, name)
+	}
+}
+
+func TestGroup_ThatTheNodesCannotHold_EndsWithinTwoMinutes_UnlessItHasRun(t *testing.T) {
+	g, s := started(trio("a", 0, 1, 2), 3), sandboxFor("a0")
+	s.CreationTimestamp = metav1.Time(*at(0))
+	SetStatus(g[0], pending(v1alpha1.ReasonUnschedulable, "Insufficient cpu"), *at(0))
+	_, after := g.Expire(g[0], s, unlimited(), at(0).Time)
+	assert.InDelta(t, 90, after.Seconds(), 30)
+	expiry, _ := g.Expire(g[0], s, unlimited(), at(after).Time)
+	assert.Equal(t, ExpiredUnfit, expiry.Cause)
+	g[0].Status.BoundAt = at(0)
+	expiry, _ = g.Expire(g[0], s, unlimited(), at(after).Time)
+	assert.False(t, expiry.Due())
+}
+
+func TestResolve_AMember_NeedsAClassThatPermitsGroupsAndNeverSuspends(t *testing.T) {
+	suspends := groupClass()
+	suspends.SuspendIdle = true
+	for want, class := range map[string]*v1alpha1.SandboxClassSpec{"--groups": plainClass, "suspendIdle": suspends} {
+		_, verdict := Resolve(class, RequestOf(trio("a", 0)[0]), Environment{})
+		assert.Contains(t, verdict.Message, want)
+	}
+}
+
+func TestResolve_ASandboxWithABrowserSession_JoinsNoGroup(t *testing.T) {
+	class, request := groupClass(), RequestOf(trio("a", 0)[0])
+	class.Connections = []v1alpha1.ClassConnection{{Role: "site", Session: &v1alpha1.ClassSession{}}}
+	request.Connections = []v1alpha1.ConnectionBinding{{Role: "site", Connection: "forum"}}
+	forum := &v1alpha1.Connection{Spec: v1alpha1.ConnectionSpec{BrowserSession: &v1alpha1.BrowserSession{}}}
+	env := Environment{Connections: func(string) *v1alpha1.Connection { return forum }}
+	env.Sessions.Find = func(string) *v1alpha1.ConnectionSession { return nil }
+	_, verdict := Resolve(class, request, env)
+	assert.Contains(t, verdict.Message, "cannot join a group")
+}
