@@ -101,6 +101,19 @@ class CreateTest(unittest.TestCase):
     def body(self, index):
         return json.loads(self.server.requests[index][1])
 
+    def test_a_wrong_group_is_named_before_any_request(self):
+        for named, members in {
+            "members is": {f"m{number}": {} for number in range(17)}, "member 'db' is": {"db": "postgres"},
+            "imgae": {"db": {"imgae": "a"}}, "networks is": {"db": {"networks": "back"}}, "cpu is": {"db": {"cpu": 0}},
+        }.items():
+            self.assertRaisesRegex(SandboxError, named, Sandbox.create_group, "agent", members, client=self.client)
+        self.assertEqual(self.routes(), [])
+
+    def test_a_group_that_the_server_does_not_confirm_is_ended(self):
+        with self.assertRaisesRegex(SandboxError, "did not confirm group"):
+            Sandbox.create_group("agent", {"db": {}}, client=self.client)
+        self.assertEqual(self.routes(), ["/api/acquire", "/api/end", "/api/end"])
+
     def test_a_wrong_option_is_named_before_any_request(self):
         wrong = {
             "image": ["", "a b", 1], "cpu": [0, -1, "two", "0.1m", True, math.nan, math.inf], "network": ["none", None],

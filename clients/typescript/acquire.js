@@ -10,7 +10,7 @@ import { inFlightSeconds, Wait } from "./wait.js";
 
 // How long the gateway holds a request before it says what the sandbox waits for: the first one, and each later one.
 const firstPollSeconds = 2;
-const pollSeconds = 10;
+export const pollSeconds = 10;
 // How long a call that undoes something may take.
 export const cleanupSeconds = 5;
 // How many sandboxes endAll ends at once.
@@ -102,6 +102,14 @@ export async function discard(front, brokenOff) {
   }
   if (!brokenOff) return;
   await sleep(inFlightSeconds * 1000);
+  await end();
+}
+
+/** Ends the sandboxes of a fork or a group that has failed. @param {Front[]} fronts */
+export async function discardAll(fronts) {
+  const end = () => within(cleanupSeconds, (signal) => endAll(fronts, signal)).catch(() => {});
+  await end();
+  await sleep(inFlightSeconds * 1000); // An acquire that was broken off may yet create its sandbox.
   await end();
 }
 

@@ -13,7 +13,7 @@ const factors = Object.fromEntries([
 
 /**
  * @typedef {{image?: string, cpu?: string, memory?: string, disk?: string, noNetwork?: true,
- *   sharedMemory?: string, snapshot?: string, hosts?: {allow: string[]}}} Choices
+ *   sharedMemory?: string, snapshot?: string, hosts?: {allow: string[]}, group?: object}} Choices
  */
 
 /** Returns the value of a Kubernetes quantity such as "500m" or "2Gi", or NaN if it is not one. @param {unknown} text */
@@ -77,7 +77,8 @@ export function acceptsHosts(known, answer) {
 export function unconfirmed(choices, answer) {
   for (const [name, value] of Object.entries(choices)) {
     const confirmed = answer?.settings?.[name];
-    if (name === "hosts" && confirmed) continue; // The list itself may have been replaced since.
+    // The server compares these, and a list may have been replaced since.
+    if (["hosts", "group"].includes(name) && confirmed) continue;
     // Kubernetes rewrites a quantity in its shortest form, and may round it up to a thousandth.
     const isQuantity = ["cpu", "memory", "disk", "sharedMemory"].includes(name);
     const same = isQuantity ? Math.abs(amount(confirmed) - amount(value)) < 0.00099 : confirmed === value;

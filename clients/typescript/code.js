@@ -84,6 +84,7 @@ export async function runCode(front, code, options) {
     response.close();
   }
   if (!ended) throw interrupted("the response ended early");
+  await front.checkGroupAfterwards(signal);
   const truncated = size > maxResultBytes || stdout.truncated || stderr.truncated;
   const text = results.find((result) => result.isMainResult)?.text;
   return { results, text, stdout: stdout.text(), stderr: stderr.text(), error, truncated, ...(notice && { notice }) };

@@ -1,12 +1,10 @@
 // Forks a sandbox: one snapshot, and new sandboxes that start from it.
 import { randomUUID } from "node:crypto";
-import { setMaxListeners } from "node:events";
-import { setTimeout as sleep } from "node:timers/promises";
-import { Acquisition, cleanupSeconds, endAll } from "./acquire.js";
-import { retry, within } from "./attempts.js";
+import { Acquisition, discardAll } from "./acquire.js";
+import { retry } from "./attempts.js";
 import { wrongOption } from "./options.js";
 import * as snapshots from "./snapshots.js";
-import { checkProgress, inFlightSeconds } from "./wait.js";
+import { checkProgress, together } from "./wait.js";
 
 const maxForks = 100;
 // The snapshot expires after this long if the program is killed before it can delete it.
@@ -37,7 +35,7 @@ export async function fork(source, count, options) {
     await snapshots.discard(source, snapshot.id); // The server keeps its archive while the forks need it.
     signal?.throwIfAborted();
   } catch (error) {
-    await Promise.all([snapshots.discard(source, snapshot.id), discard(fronts)]);
+    await Promise.all([snapshots.discard(source, snapshot.id), discardAll(fronts)]);
     throw error;
   }
   return forks;
@@ -57,35 +55,13 @@ async function lifetimeOf(source, snapshot, { keepFor, endAfter, signal }) {
   };
 }
 
-/**
- * Stops waiting for the others as soon as one fails.
- * @param {Front[]} fronts @param {Snapshot} snapshot @param {object} lifetime @param {ForkOptions} options
- */
-async function acquireAll(fronts, snapshot, lifetime, { timeout, failOnLoss, onProgress, signal }) {
-  signal?.throwIfAborted();
-  const abort = new AbortController();
-  setMaxListeners(0, abort.signal); // Every fork listens, and Node warns about more than ten.
-  const follow = () => abort.abort(signal?.reason);
-
-  /** @param {Front} front @param {number} index */
-  async function acquire(front, index) {
+/** @param {Front[]} fronts @param {Snapshot} snapshot @param {object} lifetime @param {ForkOptions} options */
+function acquireAll(fronts, snapshot, lifetime, { timeout, failOnLoss, onProgress, signal }) {
+  return together(fronts.map((front, index) => async (signal) => {
     const report = (/** @type {string} */ text) => onProgress?.(`fork ${index + 1} of ${fronts.length}: ${text}`);
     front.choices = { snapshot: snapshot.id };
-    const acquisition = new Acquisition(front, { timeout, onProgress: report, signal: abort.signal });
+    const acquisition = new Acquisition(front, { timeout, onProgress: report, signal });
     await acquisition.create({ settings: front.choices, fork: true, ...lifetime });
     if (failOnLoss) await acquisition.failOnLoss();
-  }
-
-  signal?.addEventListener("abort", follow);
-  await Promise.all(fronts.map((front, index) => acquire(front, index).catch((error) => abort.abort(error))));
-  signal?.removeEventListener("abort", follow);
-  abort.signal.throwIfAborted();
-}
-
-/** @param {Front[]} fronts */
-async function discard(fronts) {
-  const end = () => within(cleanupSeconds, (signal) => endAll(fronts, signal)).catch(() => {});
-  await end();
-  await sleep(inFlightSeconds * 1000); // An acquire that was broken off may yet create its sandbox.
-  await end();
+  }), signal);
 }

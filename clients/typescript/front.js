@@ -1,10 +1,11 @@
 // The gateway's routes beside MCP: its API for one sandbox, and the streams that the sandbox's own token opens.
 import { retry } from "./attempts.js";
 import { acceptsHosts, unconfirmed } from "./choices.js";
-import { Ended, Interrupted, Lost, SandboxError, ToolError } from "./errors.js";
+import { Ended, Interrupted, Limit, Lost, NotReady, SandboxError, ToolError } from "./errors.js";
 import { call, errorFor, errorText, interrupted, mustExist, optional, statusError } from "./gateway.js";
 import { wrongOption } from "./options.js";
 import { isWhole, transportOf } from "./transport.js";
+import { together, Wait } from "./wait.js";
 
 // A sandbox is not trusted, so nothing that it sends as one message may be larger.
 const maxMessageBytes = 32 << 20;
@@ -202,6 +203,8 @@ export class Front {
   /** If it is set, only this start of the tool server serves requests. @type {string | undefined} */
   bootId;
   failOnLoss = false;
+  /** With failOnLoss, the other members of its group by name. @type {[string, Front][]} */
+  others = [];
 
   /** @param {string} url The sandbox's URL for MCP. */
   constructor(url, transport = transportOf()) {
@@ -242,6 +245,7 @@ export class Front {
     front.hosts = this.hosts;
     front.bootId = this.bootId;
     front.failOnLoss = this.failOnLoss;
+    front.others = this.others;
     return front;
   }
 
@@ -298,6 +302,7 @@ export class Front {
     const result = await call(this, name, args, options).catch(async (error) => {
       throw await this.#lossOr(error, signal);
     });
+    await this.checkGroupAfterwards(signal);
     if (this.failOnLoss) await this.currentBootId(signal);
     return result;
   }
@@ -308,7 +313,7 @@ export class Front {
    */
   async checkUnchanged(signal, { resume = true } = {}) {
     if (Object.keys(this.choices).length || this.hosts) {
-      if (resume) await this.#acquire({}, signal);
+      if (resume) await this.acquire({}, signal);
       else this.#confirm(await this.api("info", {}, { signal }));
     }
     if (this.failOnLoss) await this.currentBootId(signal);
@@ -322,6 +327,30 @@ export class Front {
   }
 
   /**
+   * Throws Lost if another member has restarted. It asks each, because the server learns of that later.
+   * @param {AbortSignal} [signal]
+   */
+  async #checkGroup(signal) {
+    if (!this.others.length) return;
+    await together(this.others.map(([name, other]) => async (signal) => {
+      const alone = other.#copy();
+      alone.others = [];
+      const wait = new Wait(`group's member ${name}`, { timeout: lossCheckMs / 1000, signal });
+      await wait.repeat((signal) => alone.currentBootId(signal)).catch((error) => {
+        if (!(error instanceof Lost)) throw error;
+        throw new Lost(`member ${name} has restarted or got a new pod: create a new group`, "Lost");
+      });
+    }), signal);
+  }
+
+  /** It throws no error that would let the caller believe that a call has not run. @param {AbortSignal} [signal] */
+  async checkGroupAfterwards(signal) {
+    await this.#checkGroup(signal).catch((error) => {
+      throw error instanceof NotReady || error instanceof Limit ? interrupted(error) : error;
+    });
+  }
+
+  /**
    * Returns the error, or with failOnLoss the loss that has or may have caused it. It resumes no sandbox.
    * @param {unknown} error @param {AbortSignal} [signal]
    */
@@ -331,6 +360,7 @@ export class Front {
     if (!this.failOnLoss || !grant || !suspect || signal?.aborted) return error;
     try {
       await (await this.#sendWith(grant, "GET", "/health", { signal: AbortSignal.timeout(lossCheckMs) })).json();
+      await this.#checkGroup();
     } catch (found) {
       if (found instanceof Lost || found instanceof Ended) return found;
       if (found instanceof SandboxError && found.reason === "Suspended") return this.#lost();
@@ -349,7 +379,7 @@ export class Front {
    * Resumes a suspended sandbox, and never creates one. Somebody else may have, with the same session.
    * @param {object} body @param {AbortSignal} [signal]
    */
-  async #acquire(body, signal) {
+  async acquire(body, signal) {
     return this.#confirm(await new Front(mustExist(this.url), this.transport).api("acquire", body, { signal }));
   }
 
@@ -369,7 +399,7 @@ export class Front {
     const grants = this.#grants;
     const shared = grants.renewal && (await untilAborted(grants.renewal, signal));
     if (shared) return shared;
-    const own = this.#acquire({ issueToken: true }, signal).then(({ token, info }) => {
+    const own = this.acquire({ issueToken: true }, signal).then(({ token, info }) => {
       return { token: String(token), fullRoot: info?.fullRoot, user: info?.user };
     });
     grants.renewal = own;
@@ -393,6 +423,7 @@ export class Front {
         throw error instanceof Interrupted ? await this.#lossOr(error, request.signal) : error;
       });
     };
+    await this.#checkGroup(request.signal);
     const grant = this.#grants.current;
     if (grant && isWhole(request.body) && Buffer.byteLength(request.body ?? "") <= maxRefusedBytes) {
       try {
@@ -438,6 +469,7 @@ export class Front {
         const received = parse(await response.readExactly(header.readUInt32BE(1)));
         if (header[0] && received.error) throw toolError(received.error, procedure, options);
         if (header[0]) break;
+        if (received?.event?.end) await this.checkGroupAfterwards(options.signal);
         yield received;
       }
       // Only a response that was read to its end leaves its connection for the next request.

@@ -106,6 +106,20 @@ export { CodeContexts } from "./code.js";
 /** @typedef {{user?: string}} UserOption Another user than the class's needs a class with fullRoot. */
 /** @typedef {ConnectOptions & {session?: string, mountRole?: string, mountId?: string, replacesSession?: string, delegation?: string} & Settings & WaitOptions} CreateOptions */
 /**
+ * @typedef {object} NetworkOptions
+ * @property {readonly string[] | Record<string, readonly string[]>} [networks] The networks that a member joins, or its
+ *   aliases on each of them. The default is ["default"].
+ * @property {readonly string[]} [aliases] Further names on all of its networks.
+ */
+/**
+ * @typedef {Omit<Settings & WaitOptions, "suspendAtEnd" | "signal"> & Pick<ConnectOptions, "sandbox" | "timeout">
+ *   & NetworkOptions} MemberOptions
+ */
+/**
+ * @typedef {Pick<CreateOptions, "session" | "namespace" | "client" | "timeout" | "metadata" | "keepFor" | "endAfter">
+ *   & WaitOptions} GroupOptions
+ */
+/**
  * @typedef {object} SandboxInfo session, sandbox and instance are what connect takes.
  * @property {string} session
  * @property {string} sandbox
@@ -181,6 +195,14 @@ export class Sandbox {
      * @param {string} runtime @param {CreateOptions} [options]
      */
     static create(runtime: string, options?: CreateOptions): Promise<Sandbox>;
+    /**
+     * Gets the session's group, or a new one: up to 16 sandboxes that reach each other by name, and end together. With
+     * failOnLoss, the loss of any member makes the calls to all throw Lost. The class must permit groups.
+     * Each member takes the options of create, and the NetworkOptions.
+     * @param {string} runtime @param {Record<string, MemberOptions>} members @param {GroupOptions} [options]
+     * @returns {Promise<Record<string, Sandbox>>}
+     */
+    static createGroup(runtime: string, members: Record<string, MemberOptions>, options?: GroupOptions): Promise<Record<string, Sandbox>>;
     /**
      * Gets the session's sandbox, and throws Ended if it has none.
      * @param {string} runtime @param {string} session @param {ConnectOptions} [options]
@@ -756,6 +778,19 @@ export type CreateOptions = ConnectOptions & {
     replacesSession?: string;
     delegation?: string;
 } & Settings & WaitOptions;
+export type NetworkOptions = {
+    /**
+     * The networks that a member joins, or its
+     * aliases on each of them. The default is ["default"].
+     */
+    networks?: readonly string[] | Record<string, readonly string[]> | undefined;
+    /**
+     * Further names on all of its networks.
+     */
+    aliases?: readonly string[] | undefined;
+};
+export type MemberOptions = Omit<Settings & WaitOptions, "suspendAtEnd" | "signal"> & Pick<ConnectOptions, "sandbox" | "timeout"> & NetworkOptions;
+export type GroupOptions = Pick<CreateOptions, "session" | "namespace" | "client" | "timeout" | "metadata" | "keepFor" | "endAfter"> & WaitOptions;
 /**
  * session, sandbox and instance are what connect takes.
  */

@@ -11,6 +11,7 @@ import * as files from "./files.js";
 import { fork } from "./fork.js";
 import { Front } from "./front.js";
 import * as gateway from "./gateway.js";
+import { createGroup } from "./group.js";
 import { checked, tolerated, warnOnce, wrongOption } from "./options.js";
 import * as processes from "./process.js";
 import { run } from "./run.js";
@@ -157,6 +158,23 @@ const snapshotSeconds = 900;
 /** @typedef {ConnectOptions & {session?: string, mountRole?: string, mountId?: string, replacesSession?: string, delegation?: string} & Settings & WaitOptions} CreateOptions */
 
 /**
+ * @typedef {object} NetworkOptions
+ * @property {readonly string[] | Record<string, readonly string[]>} [networks] The networks that a member joins, or its
+ *   aliases on each of them. The default is ["default"].
+ * @property {readonly string[]} [aliases] Further names on all of its networks.
+ */
+
+/**
+ * @typedef {Omit<Settings & WaitOptions, "suspendAtEnd" | "signal"> & Pick<ConnectOptions, "sandbox" | "timeout">
+ *   & NetworkOptions} MemberOptions
+ */
+
+/**
+ * @typedef {Pick<CreateOptions, "session" | "namespace" | "client" | "timeout" | "metadata" | "keepFor" | "endAfter">
+ *   & WaitOptions} GroupOptions
+ */
+
+/**
  * @typedef {object} SandboxInfo session, sandbox and instance are what connect takes.
  * @property {string} session
  * @property {string} sandbox
@@ -290,6 +308,22 @@ export class Sandbox {
     }
     // Once the sandbox has ended, a call to the plain URL would create one without these options.
     return new Sandbox(front, session, hasChoices || failOnLoss ? gateway.mustExist(front.url) : front.url);
+  }
+
+  /**
+   * Gets the session's group, or a new one: up to 16 sandboxes that reach each other by name, and end together. With
+   * failOnLoss, the loss of any member makes the calls to all throw Lost. The class must permit groups.
+   * Each member takes the options of create, and the NetworkOptions.
+   * @param {string} runtime @param {Record<string, MemberOptions>} members @param {GroupOptions} [options]
+   * @returns {Promise<Record<string, Sandbox>>}
+   */
+  static async createGroup(runtime, members, options = {}) {
+    const session = options.session ?? randomUUID();
+    const ready = await createGroup(members, options, (instance, sandbox) => {
+      return frontOf(runtime, session, { ...options, instance, sandbox });
+    });
+    const sandboxOf = (/** @type {Front} */ front) => new Sandbox(front, session, gateway.mustExist(front.url));
+    return Object.fromEntries(ready.map(({ name, front }) => [name, sandboxOf(front)]));
   }
 
   /**

@@ -1,4 +1,5 @@
 // Repeats a request until what it asks for is ready.
+import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { within } from "./attempts.js";
 import { Interrupted, Limit, NotReady } from "./errors.js";
@@ -35,7 +36,7 @@ export class Wait {
   #signal;
   #status = "the gateway has not answered";
 
-  /** @param {"sandbox" | "snapshot" | "proposal" | "decision"} subject @param {Options} options */
+  /** @param {string} subject @param {Options} options */
   constructor(subject, { timeout, onProgress, signal }) {
     this.#subject = subject;
     this.#timeout = Number(timeout ?? 180);
@@ -89,4 +90,19 @@ export class Wait {
 export function isPassing(error) {
   if (error instanceof Limit && passingLimits.includes(error.reason)) return true;
   return error instanceof NotReady || error instanceof Interrupted;
+}
+
+/**
+ * Runs calls at once, and aborts the others as soon as one fails.
+ * @param {((signal: AbortSignal) => Promise<unknown>)[]} calls @param {AbortSignal} [signal]
+ */
+export async function together(calls, signal) {
+  signal?.throwIfAborted();
+  const abort = new AbortController();
+  setMaxListeners(0, abort.signal); // Every call listens, and Node warns about more than ten.
+  const follow = () => abort.abort(signal?.reason);
+  signal?.addEventListener("abort", follow);
+  await Promise.all(calls.map((call) => call(abort.signal).catch((error) => abort.abort(error))));
+  signal?.removeEventListener("abort", follow);
+  abort.signal.throwIfAborted();
 }

@@ -95,6 +95,15 @@ async def discard(front: Front, broken_off: bool) -> None:
         await front.api("end", {})
 
 
+async def discard_all(fronts: list[Front]) -> None:
+    """Ends the sandboxes of a fork or a group that has failed."""
+    try:
+        await end_all(fronts)
+    finally:
+        await asyncio.sleep(IN_FLIGHT_SECONDS)  # An acquire that was broken off may yet create its sandbox.
+        await end_all(fronts)
+
+
 async def end_all(fronts: Iterable[Front]) -> None:
     """Ends sandboxes without grace. If one cannot be ended, it ends the others and then raises the error."""
     turns = asyncio.Semaphore(ENDS_AT_ONCE)

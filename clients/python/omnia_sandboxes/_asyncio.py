@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from . import _code, _gateway, _info, _mcp, _proposals, _settings, _snapshots
-from ._acquire import Acquisition, discard, end_all
+from ._acquire import Acquisition, discard, discard_all, end_all
 from ._blocking import CLEANUP_SECONDS, clean_up
 from ._build import BUILD_SECONDS, Build, Template
 from ._client import Client
@@ -23,6 +23,7 @@ from ._errors import NotReady, SandboxError, wrong_option
 from ._files import AsyncFiles
 from ._fork import ForkOptions, fork
 from ._front import Front, retry
+from ._group import Group
 from ._http import after
 from ._info import SandboxInfo
 from ._metrics import Metrics, metrics_of
@@ -114,6 +115,34 @@ class AsyncSandbox:
             raise
         # Once the sandbox has ended, a call to the plain URL would create one without these options.
         return cls(_Acquired(front, name, _gateway.must_exist(url) if chosen or fail_on_loss else url))
+
+    @classmethod
+    async def create_group(
+        cls: type[Self], runtime: str, members: Mapping[str, Mapping[str, Any]], session: str | None = None,
+        namespace: str | None = None, *, timeout: float = 180, metadata: Mapping[str, str] | None = None,
+        keep_for: float | None = None, end_after: float | None = None, fail_on_loss: bool = False,
+        on_progress: OnText | None = None, client: Client | None = None,
+    ) -> dict[str, Self]:
+        """Gets the session's group, or a new one, and returns its sandboxes by name. See Sandbox.create_group."""
+        caller = client or Client()
+        name = str(uuid.uuid4()) if session is None else session
+
+        def front_of(member: str, sandbox: str | None) -> Front:
+            return Front(caller._sandbox_url(runtime, name, sandbox, namespace, instance=member), caller)
+
+        common = {
+            "timeout": timeout, "metadata": metadata, "keep_for": keep_for, "end_after": end_after,
+            "fail_on_loss": fail_on_loss, "on_progress": on_progress,
+        }
+        group = Group(members, common, front_of)
+        try:
+            await group.create()
+        except BaseException:
+            if session is None:
+                await clean_up(lambda: discard_all([*group.fronts.values()]))
+            raise
+        fronts = group.fronts.items()
+        return {member: cls(_Acquired(front, name, _gateway.must_exist(front.url))) for member, front in fronts}
 
     @classmethod
     async def connect(

@@ -104,6 +104,7 @@ async def run(
                 error = ExecutionError(event["name"], event["value"], event["traceback"])
             elif kind == "end_of_execution":
                 await response.finish()
+                await front.check_group_afterwards()
                 truncated = size > MAX_RESULT_BYTES or any(tail.truncated for tail in tails.values())
                 return Execution(results, tails["stdout"].text(), tails["stderr"].text(), error, truncated, notice)
     raise interrupted("the response ended early")

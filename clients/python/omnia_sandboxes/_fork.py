@@ -11,14 +11,14 @@ from datetime import datetime
 from functools import partial
 
 from . import _snapshots
-from ._acquire import Acquisition, end_all
+from ._acquire import Acquisition, discard_all
 from ._blocking import clean_up
 from ._errors import wrong_option
 from ._front import Front, retry
 from ._info import info_of
 from ._output import OnText
 from ._snapshots import Snapshot, Take
-from ._wait import IN_FLIGHT_SECONDS, check_progress
+from ._wait import check_progress, together
 
 MAX_FORKS = 100
 # The snapshot expires after this long if the program is killed before it can delete it.
@@ -56,7 +56,7 @@ async def fork(source: Front, options: ForkOptions) -> dict[str, Front]:
         await _acquire_all(fronts, snapshot, lifetime, options)
         await clean_up(delete_snapshot)  # The server keeps its archive while the forks need it.
     except BaseException:
-        await clean_up(lambda: asyncio.gather(delete_snapshot(), _discard(fronts), return_exceptions=True))
+        await clean_up(lambda: asyncio.gather(delete_snapshot(), discard_all(fronts), return_exceptions=True))
         raise
     return forks
 
@@ -80,8 +80,6 @@ async def _lifetime(source: Front, snapshot: Snapshot, options: ForkOptions) -> 
 async def _acquire_all(
     fronts: list[Front], snapshot: Snapshot, lifetime: Mapping[str, float | None], options: ForkOptions,
 ) -> None:
-    """Stops waiting for the others as soon as one fails."""
-
     async def acquire(number: int, front: Front) -> None:
         def report(text: str) -> object:
             return options.on_progress(f"fork {number} of {len(fronts)}: {text}") if options.on_progress else None
@@ -92,18 +90,4 @@ async def _acquire_all(
         if options.fail_on_loss:
             await acquisition.fail_on_loss()
 
-    tasks = [asyncio.create_task(acquire(number, front)) for number, front in enumerate(fronts, 1)]
-    try:
-        await asyncio.gather(*tasks)
-    finally:
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
-
-
-async def _discard(fronts: list[Front]) -> None:
-    try:
-        await end_all(fronts)
-    finally:
-        await asyncio.sleep(IN_FLIGHT_SECONDS)  # An acquire that was broken off may yet create its sandbox.
-        await end_all(fronts)
+    await together(acquire(number, front) for number, front in enumerate(fronts, 1))

@@ -15,9 +15,10 @@ from urllib.parse import urlencode
 
 from . import _gateway, _http, _mcp, _settings
 from ._client import Client
-from ._errors import Ended, Interrupted, Lost, NotReady, SandboxError, ToolError, wrong_option
+from ._errors import Ended, Interrupted, Limit, Lost, NotReady, SandboxError, ToolError, interrupted, wrong_option
 from ._http import Response
 from ._refusals import ReadError, checked, tool_error
+from ._wait import Wait, together
 
 T = TypeVar("T")
 RETRY_DELAYS = (0.2, 1.0)
@@ -55,10 +56,13 @@ class Stream:
     async def next(self, read_error: ReadError = tool_error) -> Any:
         """Returns None at the end."""
         try:
-            return await self._next(read_error)
+            message = await self._next(read_error)
         except (Interrupted, ToolError) as error:
             await self._front.raise_if_lost(error)
             raise
+        if self._front.others and message and "end" in message.get("event", ()):
+            await self._front.check_group_afterwards()
+        return message
 
     async def _next(self, read_error: ReadError) -> Any:
         is_end, size = struct.unpack(">BI", await self._response.read_exactly(5))
@@ -103,6 +107,8 @@ class Front:
         # If it is set, only this start of the tool server serves requests.
         self.boot_id: str | None = None
         self.fail_on_loss = False
+        # With fail_on_loss, the other members of its group by name.
+        self.others: Mapping[str, Front] = {}
         self._user: str | None = None
         self._grants = Grants()
 
@@ -114,6 +120,12 @@ class Front:
             raise wrong_option("user", user, 'the name of a user of the image, such as "root"')
         front = copy.copy(self)
         front._user = user
+        return front
+
+    def alone(self) -> Front:
+        """Returns a front that does not check the other members of its group."""
+        front = copy.copy(self)
+        front.others = {}
         return front
 
     def in_session(self, session: str) -> Front:
@@ -174,6 +186,7 @@ class Front:
             await self.raise_if_lost(error)
             raise
         if self.fail_on_loss:
+            await self.check_group_afterwards()
             await self.current_boot_id(deadline)
         return result
 
@@ -191,6 +204,26 @@ class Front:
         with await self.open("GET", "/health", deadline=deadline) as response:
             return response.headers.get("Omnia-Boot-Id")
 
+    async def check_group(self) -> None:
+        """Raises Lost if another member has restarted. It asks each, because the server learns of that later."""
+
+        async def check(name: str, other: Front) -> None:
+            wait = Wait(f"group's member {name}", LOSS_CHECK_SECONDS, None)
+            try:
+                await wait.repeat(lambda: other.alone().current_boot_id(wait.deadline))
+            except Lost:
+                raise Lost(f"member {name} has restarted or got a new pod: create a new group", "Lost") from None
+
+        if self.others:
+            await together(check(name, other) for name, other in self.others.items())
+
+    async def check_group_afterwards(self) -> None:
+        """It raises no error that would let the caller believe that a call has not run."""
+        try:
+            await self.check_group()
+        except (NotReady, Limit) as error:
+            raise interrupted(error) from error
+
     async def raise_if_lost(self, error: SandboxError) -> None:
         """With fail_on_loss, it returns only if no loss has caused the error. It resumes no sandbox."""
         grant = self._grants.current
@@ -204,6 +237,7 @@ class Front:
             if unanswered.reason == "Suspended":
                 raise self._lost() from error
             raise Interrupted(str(error), "Interrupted") from unanswered
+        await self.check_group_afterwards()
 
     async def open(
         self, method: str, path: str, query: Mapping[str, object] | None = None,
@@ -221,6 +255,7 @@ class Front:
                 await self.raise_if_lost(error)
                 raise
 
+        await self.check_group()
         grant = self._grants.current
         if grant and (body is None or isinstance(body, bytes) and len(body) <= SMALL_BODY_BYTES):
             try:

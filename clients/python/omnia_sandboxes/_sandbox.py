@@ -78,6 +78,25 @@ class Sandbox:
         )))
 
     @classmethod
+    def create_group(
+        cls, runtime: str, members: Mapping[str, Mapping[str, Any]], session: str | None = None,
+        namespace: str | None = None, *, timeout: float = 180, metadata: Mapping[str, str] | None = None,
+        keep_for: float | None = None, end_after: float | None = None, fail_on_loss: bool = False,
+        on_progress: OnText | None = None, client: Client | None = None,
+    ) -> dict[str, Sandbox]:
+        """Gets the session's group, or a new one: up to 16 sandboxes that reach each other by name, and end together.
+
+        members has the options of create for each name, and two more. networks lists the networks that a member joins,
+        or maps each to its aliases there. The default is ["default"]. aliases are further names on all of them.
+        With fail_on_loss, the loss of any member makes the calls to all raise Lost. The class must permit groups.
+        """
+        group = wait(AsyncSandbox.create_group(
+            runtime, members, session, namespace, timeout=timeout, metadata=metadata, keep_for=keep_for,
+            end_after=end_after, fail_on_loss=fail_on_loss, on_progress=on_progress, client=client,
+        ))
+        return {name: cls._of(member) for name, member in group.items()}
+
+    @classmethod
     def connect(
         cls, runtime: str, session: str, sandbox: str | None = None, namespace: str | None = None, *,
         timeout: float = 180, instance: str | None = None, port: str | None = None, path: str | None = None, transport: str | None = None,

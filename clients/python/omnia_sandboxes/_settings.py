@@ -93,7 +93,7 @@ def unconfirmed(settings: Mapping[str, object], answer: Mapping[str, Any]) -> st
 
 def _canonical(name: str, value: object) -> object:
     """Kubernetes rewrites a quantity in its shortest form, and may round it up to a thousandth."""
-    if name == "hosts":  # The list itself may have been replaced since.
+    if name in ("hosts", "group"):  # The server compares these, and a list may have been replaced since.
         return value is not None
     return math.ceil((amount(value) or 0) * 1000) if name in ("cpu", "memory", "disk", "sharedMemory") else value
 

@@ -5,13 +5,15 @@ from __future__ import annotations
 import asyncio
 import math
 import time
-from collections.abc import Awaitable, Callable
-from typing import Any
+from collections.abc import Awaitable, Callable, Iterable
+from typing import Any, TypeVar
 
 from ._blocking import notify
 from ._errors import Interrupted, Limit, NotReady, SandboxError, wrong_option
 from ._http import after
 from ._output import OnText
+
+T = TypeVar("T")
 
 # A claim keeps its place in the queue for a minute, so a replica that hangs must be given up sooner.
 POLL_SLACK_SECONDS = 30
@@ -24,6 +26,17 @@ IN_FLIGHT_SECONDS = 0.5
 def check_progress(on_progress: OnText | None) -> None:
     if on_progress is not None and not callable(on_progress):
         raise wrong_option("on_progress", on_progress, "a function that takes a string")
+
+
+async def together(calls: Iterable[Awaitable[T]]) -> list[T]:
+    """Runs calls at once, and cancels the others as soon as one fails."""
+    tasks = [asyncio.ensure_future(call) for call in calls]
+    try:
+        return await asyncio.gather(*tasks)
+    finally:
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
 
 
 class Wait:
