@@ -104,7 +104,7 @@ FOLDER_SUITES := $(patsubst test/suites/%/,test-%,$(sort $(dir $(wildcard test/s
 $(filter-out test-oldest-kubernetes,$(FOLDER_SUITES)): test-%: test-cluster
 	$(SUITE) ./test/suites/$* $(SUITE_ARGS)
 
-test-approval test-full-root test-hosts test-images test-reuse test-smoke test-snapshots test-templates: SUITE_ARGS := -parallel=4
+test-approval test-full-root test-groups test-hosts test-images test-reuse test-smoke test-snapshots test-templates: SUITE_ARGS := -parallel=4
 test-install: SUITE_ARGS := ./test/monitoring -p=1
 test-upgrade-format-%: SUITE_ARGS := -earlier
 
@@ -186,6 +186,8 @@ test-isolation: test-cluster ## Attack sandboxes in real pods from within, and p
 test-coding-agent: ## Work in a Debian sandbox through the gateway, with other people's clients
 test-full-root: ## Install Debian's packages as full root, and choose a sandbox's image, size and network
 test-hosts: ## Give sandboxes lists of hosts, and replace them during downloads and restarts of the proxy
+test-groups: ## Create groups of real sandboxes, and replace their members' pods
+test-services: ## Run tasks with several services in Inspect AI and Harbor, also while the leader is killed
 test-snapshots: ## Take snapshots of real sandboxes, restore them, and fork a running PostgreSQL
 test-templates: ## Build Dockerfiles in real sandboxes, also while the server and the gateway are killed
 test-reuse: ## Hand real pods from one claim to the next, and look for what the earlier one has left
@@ -224,6 +226,11 @@ test-upgrade: $(filter test-upgrade-format-%,$(FOLDER_SUITES)) ## Upgrade a runn
 test-nodes: test-prepare ## Test the installed server on a side cluster with two real nodes and DNS (ONLY=pattern of test names)
 	go run ./hack/cluster build --dns
 	go run ./hack/cluster aside nodes --second-node --dns -- $(SUITE) -parallel=4 -run='$(ONLY)' ./test/nodes
+
+# test-services downloads what the side cluster needs.
+.PHONY: test-services-nodes
+test-services-nodes: test-services ## Run test-services, and then its main task on a side cluster with two real nodes
+	go run ./hack/cluster aside services --second-node -- $(SUITE) ./test/suites/services
 
 .PHONY: test-chaos
 test-chaos: test-cluster ## Break the servers and what they stand on while agents work, each fault that takes seconds once

@@ -34,7 +34,9 @@ jobs:
           - test-doctor
           - test-e2b-python
           - test-full-root
+          - test-groups
           - test-hosts
+          - test-services-nodes
           - test-gvisor
           - test-ha
           - test-harbor

@@ -83,6 +83,15 @@ func (c *Cluster) BuildTaskImages(ctx context.Context) ([]string, error) {
 	return files, nil
 }
 
+// BuildServers returns the tarball of a Debian system with nginx and PostgreSQL. The first time needs the network.
+func (c *Cluster) BuildServers(ctx context.Context) (string, error) {
+	return c.buildSystem(ctx, image.System{
+		Reference: "sandbox.omnia/tasks/servers:dev",
+		Packages:  []string{"nginx", "postgresql"},
+		Setup:     "ln -s /usr/lib/postgresql/*/bin/* /usr/local/bin; ln -sf /dev/stdout /var/log/nginx/access.log",
+	})
+}
+
 func (c *Cluster) buildExtension(ctx context.Context, e extension) (string, error) {
 	base, err := c.buildSystem(ctx, e.base)
 	if err != nil {

@@ -30,14 +30,14 @@ class _CannotStart(ToolError):
 
 async def run(
     sandbox: AsyncSandbox, command: str, *, cwd: str | None, envs: Mapping[str, str] | None, timeout: float | None,
-    user: str | None, on_output: OnOutput | None, ulimits: Sequence[Ulimit],
+    user: str | None, on_output: OnOutput | None, ulimits: Sequence[Ulimit], shell: str,
 ) -> CommandResult:
     """Unlike commands.run, it outlasts a broken connection despite its timeout, and once started also a cancellation.
 
     Harbor cancels an agent at its time limit and then grades its work, which may be a server that it has started.
     """
     # The redirection is on the command's first line, so that the line numbers in bash's errors stay right.
-    arguments = limited(["bash", "-c", f"exec 2>&1; {command}"], ulimits)
+    arguments = limited([shell, "-c", f"exec 2>&1; {command}"], ulimits)
     request = {**_commands._request(arguments, cwd, envs, timeout), "stdin": False}
     try:
         process, stream = await _start(sandbox._front, request, user)

@@ -74,7 +74,7 @@ async def _check(job: Job) -> None:
             if isinstance(result := results[container], SandboxError):
                 refusals.add(f"{name}: {result}")
             else:
-                differences += result.container.differences
+                differences += result.differences
     if refusals:
         heading = "No trial has run. Change these tasks, or leave them out with --exclude-task-name:"
         raise SystemExit("\n  ".join([heading, *sorted(" ".join(refusal.split()) for refusal in refusals)]))
@@ -114,6 +114,6 @@ def _environments(trial: TrialConfig, paths: TaskPaths) -> Iterator[BaseEnvironm
 @cache  # Once is enough.
 def _warn_of_two_sandboxes() -> None:
     logger.warning(
-        "A task with steps and a separate verifier needs two sandboxes at once. Keep --n-concurrent below the "
-        "runtime's maxConcurrent, or its trials may wait for each other.",
+        "A task with steps and a separate verifier needs two sandboxes at once. Keep --n-concurrent, times the number "
+        "of its services, below the runtime's maxConcurrent, or its trials may wait for each other.",
     )

@@ -10,7 +10,10 @@ from dataclasses import replace
 from pathlib import Path
 
 from . import _harness_compose
-from ._harness_container import Container, Image
+from ._harness_compose_file import File
+from ._harness_container import Container, Image, Words
+from ._harness_differences import Difference
+from ._settings import ALL_HOSTS
 
 DOCKERFILE = "Dockerfile"
 COMPOSE_FILE = "docker-compose.yaml"
@@ -20,12 +23,14 @@ KEEP_ALIVE = ["sh", "-c", "sleep infinity"]
 LOG_FOLDERS = {"VERIFIER_LOGS": "/logs/verifier", "AGENT_LOGS": "/logs/agent", "ARTIFACTS": "/logs/artifacts"}
 
 
-def container_of(folder: Path, image: str | None, force_build: bool, variables: Mapping[str, str]) -> Container:
+def container_of(
+    folder: Path, image: str | None, force_build: bool, variables: Mapping[str, str], allow_lists: tuple[Words, ...],
+) -> Container:
     """Applies the task's compose file to Harbor's own main service. It raises ValueError with all refusals."""
     path = folder / COMPOSE_FILE
     of_harbor = {f"{side}_{name}_PATH": logs for name, logs in LOG_FOLDERS.items() for side in ("HOST", "ENV")}
     of_harbor.update(CONTEXT_DIR=str(folder), MAIN_IMAGE_NAME=image or "", PREBUILT_IMAGE_NAME=image or "")
-    file = _harness_compose.File(path.read_text("utf-8") if path.exists() else "", folder, {**variables, **of_harbor})
+    file = File(path.read_text("utf-8") if path.exists() else "", folder, {**variables, **of_harbor})
     service = file.services.setdefault(MAIN_SERVICE, {})
     service.setdefault("command", KEEP_ALIVE)
     log_mounts = [f"{logs}:{logs}" for logs in LOG_FOLDERS.values()]
@@ -39,10 +44,29 @@ def container_of(folder: Path, image: str | None, force_build: bool, variables: 
     if not service["build"] and not service["image"]:
         raise ValueError("it has no image (write a Dockerfile, or set docker_image in task.toml)")
 
-    container = replace(_harness_compose.read(file), source=str(path if path.exists() else folder.parent))
-    if container.build:
-        return replace(container, build=replace(container.build, cache=not force_build))
-    return replace(container, assumed=image_defaults(folder))
+    main = _harness_compose.read(file, MAIN_SERVICE)
+    governed = _governed(file) if allow_lists != ((ALL_HOSTS,),) else []
+    if len(governed) > 1:
+        shared = Difference("shared-localhost", f"in Docker, {', '.join(governed)} would reach each other at localhost")
+        main = replace(main, differences=(*main.differences, shared))
+
+    def complete(each: Container) -> Container:
+        if each.name in governed or each is main:
+            network = each.network and any(allow_lists)
+            restricts = network and allow_lists != ((ALL_HOSTS,),)
+            each = replace(each, network=network, allow_lists=allow_lists if restricts else ())
+        return replace(each, build=each.build and replace(each.build, cache=not force_build))
+
+    return replace(
+        complete(main), others=tuple(map(complete, main.others)), source=str(path if path.exists() else folder.parent),
+        assumed=Image() if main.build else image_defaults(folder),
+    )
+
+
+def _governed(file: File) -> list[str]:
+    """Returns the services to which Harbor's Docker environment applies a network policy, in one network namespace."""
+    own = {name: service for name, service in file.services.items() if name not in file.origins}
+    return [name for name, service in own.items() if not service.keys() & {"networks", "network_mode"}]
 
 
 def image_defaults(folder: Path) -> Image:

@@ -8,10 +8,11 @@ import functools
 import logging
 import math
 import os
+import re
 import threading
 import time
 import uuid
-from collections.abc import Awaitable, Callable, Coroutine, Hashable, Mapping
+from collections.abc import Awaitable, Callable, Coroutine, Hashable, Mapping, Sequence
 from concurrent import futures
 from contextlib import suppress
 from pathlib import Path
@@ -27,13 +28,15 @@ from ._errors import BuildFailed, Ended, Interrupted, Limit, NotReady, SandboxEr
 from ._front import Front
 from ._harness_container import Container, Recipe
 from ._refusals import NoRoute
-from ._wait import Wait
+from ._wait import Wait, together
 
 T = TypeVar("T")
+Members = dict[str, dict[str, Any]]
 
 # The keys of the metadata that every sandbox of a run has.
 HARNESS_KEY = "harness"
 RUN_KEY = "run"
+ONLY_INSTANCE = "default"
 
 DEFAULT_LEASE_SECONDS = 300
 DEFAULT_START_SECONDS = 3600
@@ -98,6 +101,19 @@ def is_fault_of_task(error: BaseException | None) -> bool:
     return isinstance(error, BuildFailed) and error.reason in ("StepFailed", "Invalid")
 
 
+def members_of(services: Sequence[Container]) -> Members:
+    """Returns the instance of each service, with its networks if there are several. Its own name is an alias."""
+    if len(services) == 1:
+        return {ONLY_INSTANCE: {}}
+    members: Members = {}
+    for number, service in enumerate(services, 1):
+        name = "-".join(re.findall("[a-z0-9]+", service.name.lower()[:50]))
+        if name != service.name:  # No unchanged name has two hyphens in a row.
+            name = f"{name or 'service'}--{number}"
+        members[name] = {"networks": dict(service.networks)}
+    return members
+
+
 def _arguments(recipe: Recipe) -> tuple[Path, dict[str, object], dict[str, object]]:
     """Returns the arguments of Build.parse."""
     images = {name: {"user": image.user, "shell": image.shell, "home": image.home} for name, image in recipe.images}
@@ -143,9 +159,10 @@ class Run:
         self.metadata = {HARNESS_KEY: harness, RUN_KEY: self.id}
         self._logger = logger
         self._lease_seconds = _seconds("OMNIA_SANDBOX_LEASE_SECONDS", DEFAULT_LEASE_SECONDS, 5, KEPT_SECONDS)
-        self._start_seconds = _seconds("OMNIA_SANDBOX_START_SECONDS", DEFAULT_START_SECONDS, 1, MAX_WAIT_SECONDS)
-        # The sessions that this run must end, each with its renewal once its sandbox is ready.
-        self._sessions: dict[str, futures.Future[None] | None] = {}
+        self.start_seconds = _seconds("OMNIA_SANDBOX_START_SECONDS", DEFAULT_START_SECONDS, 1, MAX_WAIT_SECONDS)
+        # The sessions that this run must end, with their instances, and the renewals of those that are ready.
+        self._sessions: dict[str, list[str]] = {}
+        self._renewals: dict[str, futures.Future[None]] = {}
         self._templates = Shared()
         self._last_warning = -math.inf
         self._checked = False
@@ -158,11 +175,11 @@ class Run:
             await AsyncSandbox.list(self.runtime, metadata=self.metadata, client=await client())
             self._checked = True
 
-    async def plan(self, settings: Mapping[str, object]) -> Mapping[str, Any]:
+    async def plan(self, settings: Mapping[str, object], instance: str | None = None) -> Mapping[str, Any]:
         """Returns the server's SandboxPlan, or nothing if it cannot tell. Like a create, it waits out a full queue."""
         shared = await client()
-        front = Front(shared._sandbox_url(self.runtime, str(uuid.uuid4()), None, None), shared)
-        wait = Wait("check", self._start_seconds, lambda status: self._warn(f"The check of a task waits: {status}"))
+        front = Front(shared._sandbox_url(self.runtime, str(uuid.uuid4()), None, None, instance=instance), shared)
+        wait = Wait("check", self.start_seconds, lambda status: self._warn(f"The check of a task waits: {status}"))
         try:
             return dict((await wait.repeat(lambda: front.api("plan", {"settings": settings}))).get("plan", {}))
         except NoRoute:
@@ -178,40 +195,45 @@ class Run:
 
     async def _new_build(self, recipe: Recipe) -> Build:
         return Build(
-            _runtime_front(self.runtime, None, await client()), self._start_seconds + BUILD_SECONDS,
+            _runtime_front(self.runtime, None, await client()), self.start_seconds + BUILD_SECONDS,
             lambda line: self._logger.debug("Building %s: %s", recipe.folder, line),
         )
 
-    async def create(self, name: str, container: Container, metadata: Mapping[str, str]) -> AsyncSandbox:
-        """Waits for a new sandbox, whose calls raise Lost once it has restarted. name stands for it in the log.
+    async def create(self, name: str, services: Sequence[Container], metadata: Mapping[str, str]) -> list[AsyncSandbox]:
+        """Waits for a new sandbox for each service. Calls raise Lost once any has restarted. name is for the log.
 
         A template is built once for all samples, and again if it has been evicted. If the call fails or is cancelled,
         no sandbox is left.
         """
-        recipe = container.build
-        if recipe is None:
-            return await self._create(name, container, metadata, None)
         for _ in range(BUILD_ATTEMPTS - 1):
             try:
-                return await self._create_built(name, container, metadata, recipe)
+                return await self._create_built(name, services, metadata)
             except (SnapshotNotFound, BuildFailed) as error:
                 if error.reason not in EVICTION_REASONS:
                     raise
-        return await self._create_built(name, container, metadata, recipe)
+        return await self._create_built(name, services, metadata)
 
     async def _create_built(
-        self, name: str, container: Container, metadata: Mapping[str, str], recipe: Recipe,
-    ) -> AsyncSandbox:
-        template = await self._templates.get(recipe, functools.partial(self._build, recipe))
+        self, name: str, services: Sequence[Container], metadata: Mapping[str, str],
+    ) -> list[AsyncSandbox]:
+        recipes = {each.build for each in services if each.build}
+        builds = (self._templates.get(recipe, functools.partial(self._build, recipe)) for recipe in recipes)
+        templates = dict(zip(recipes, await together(builds)))
+        members = members_of(services)
+        for options, each in zip(members.values(), services):
+            options.update(
+                image=each.image, snapshot=each.build and templates[each.build].id, cpu=each.cpu, memory=each.memory,
+                disk=each.disk, shared_memory=each.shared_memory, network=each.network,
+                hosts=each.allow_lists[0] if each.allow_lists else None,
+            )
         try:
-            return await self._create(name, container, metadata, template.id)
+            return await self._create(name, members, metadata)
         except SnapshotNotFound:
-            self._templates.forget(recipe, template)
+            for recipe, template in templates.items():
+                self._templates.forget(recipe, template)
             raise
 
-    async def _create(
-        self, name: str, container: Container, metadata: Mapping[str, str], template: str | None,
-    ) -> AsyncSandbox:
+    async def _create(self, name: str, members: Members, metadata: Mapping[str, str]) -> list[AsyncSandbox]:
         shared = await client()
         session = str(uuid.uuid4())
         labels = {key: value[:MAX_METADATA_CHARACTERS] for key, value in metadata.items()}
@@ -222,27 +244,28 @@ class Run:
             status = text
             self._logger.info("The sandbox of %s is not ready: %s", name, text)
 
-        self._sessions[session] = None
+        common: dict[str, Any] = {
+            "client": shared, "metadata": {**labels, **self.metadata}, "fail_on_loss": True, "on_progress": on_progress,
+            "keep_for": self._lease_seconds, "end_after": self._lease_seconds, "timeout": self.start_seconds,
+        }
+        self._sessions[session] = list(members)
         warnings = asyncio.create_task(self._warn_while_waiting(name, lambda: status))
         try:
-            sandbox = await AsyncSandbox.create(
-                self.runtime, session, client=shared, image=container.image, snapshot=template, cpu=container.cpu,
-                memory=container.memory, disk=container.disk, shared_memory=container.shared_memory,
-                network=container.network, metadata={**labels, **self.metadata}, fail_on_loss=True,
-                keep_for=self._lease_seconds, end_after=self._lease_seconds, timeout=self._start_seconds,
-                on_progress=on_progress, hosts=container.allow_lists[0] if container.allow_lists else None,
-            )
+            if len(members) > 1:
+                sandboxes = [*(await AsyncSandbox.create_group(self.runtime, members, session, **common)).values()]
+            else:
+                sandboxes = [await AsyncSandbox.create(self.runtime, session, **members[ONLY_INSTANCE], **common)]
         except BaseException:
             self._forget(session)
-            await _shielded(self._discard(session))
+            await _shielded(self._discard(session, list(members)))
             raise
         finally:
             warnings.cancel()
-        self._sessions[session] = _lease.in_background(_lease.renew(sandbox, self._lease_seconds))
-        return sandbox
+        self._renewals[session] = _lease.in_background(_lease.renew(sandboxes[0], self._lease_seconds))
+        return sandboxes
 
     async def end(self, sandbox: AsyncSandbox) -> None:
-        """Ends a sandbox, even if the caller is cancelled. A failure is only logged, because the lease ends it too."""
+        """Ends a sandbox with its group, even if the caller is cancelled. After a failure, the lease does that."""
         self._forget(sandbox.session)
         await _shielded(self._persist(f"end sandbox {sandbox.session}", lambda: sandbox.kill(now=True)))
 
@@ -266,15 +289,17 @@ class Run:
         await asyncio.gather(*calls)
 
     def _forget(self, session: str) -> None:
-        if renewal := self._sessions.pop(session, None):
+        self._sessions.pop(session, None)
+        if renewal := self._renewals.pop(session, None):
             renewal.cancel()
 
-    async def _discard(self, session: str) -> None:
-        """Ends a session's sandbox, even if its claim has failed or its acquire is still on its way."""
+    async def _discard(self, session: str, instances: list[str]) -> None:
+        """Ends a session's sandboxes, even if a claim has failed or an acquire is still on its way."""
 
         async def end() -> None:
             shared = await client()
-            await discard(Front(shared._sandbox_url(self.runtime, session, None, None), shared), broken_off=True)
+            urls = [shared._sandbox_url(self.runtime, session, None, None, instance=each) for each in instances]
+            await together(discard(Front(url, shared), broken_off=True) for url in urls)
 
         await self._persist(f"end sandbox {session}", end)
 
@@ -300,7 +325,7 @@ class Run:
         if os.getpid() != self._pid:  # A forked process does not own its parent's sandboxes.
             return
         with suppress(SandboxError):
-            futures.wait([_lease.in_background(self._discard(session)) for session in list(self._sessions)])
+            futures.wait([_lease.in_background(self._discard(*each)) for each in list(self._sessions.items())])
 
     async def _warn_while_waiting(self, name: str, status: Callable[[], str]) -> None:
         """Harnesses show only warnings by default."""

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
-from . import _harness, _harness_compose, _settings
+from . import _group, _harness, _harness_compose, _settings
 from ._blocking import in_thread
 from ._errors import BuildFailed, SandboxError
 from ._harness_container import Container, Image, Recipe
@@ -28,6 +28,16 @@ class Checked:
     image: str
     full_root: bool
     docker_defaults: bool
+    others: tuple[Checked, ...] = ()
+
+    @property
+    def services(self) -> tuple[Checked, ...]:
+        return (self, *self.others)
+
+    @property
+    def differences(self) -> list[Difference]:
+        """Those of all services."""
+        return [difference for each in self.services for difference in each.container.differences]
 
     def describe(self) -> str:
         build = self.container.build
@@ -46,10 +56,23 @@ class Checker:
 
     async def check(self, asked: Container) -> Checked:
         """Raises a SandboxError if the class does not permit the container, or its Dockerfile cannot be built."""
+        if not asked.others:
+            return await self._check_one(asked, in_group=False)
+        services = [replace(each, others=(), source=f"{asked.source} ({each.name})") for each in (asked, *asked.others)]
+        members = _harness.members_of(services)
+        settings = {"group": _group.describe(members), "noNetwork": True}
+        await self._answers.get(repr(members), partial(self._run.plan, settings, min(members)))
+        main, *others = [await self._check_one(each, in_group=True) for each in services]
+        for difference in (each for other in others for each in other.differences):
+            if difference.name == "unread-image" and difference.name not in self.policy.accepted:
+                raise SandboxError(f"a service could not be started as in Docker: {difference}", "Different")
+        return replace(main, others=tuple(others))
+
+    async def _check_one(self, asked: Container, in_group: bool) -> Checked:
         plan = await self._plan(asked, None)
         for hosts in asked.allow_lists:
             await self._answers.get(("hosts", hosts), partial(self._run.plan, {"hosts": _settings.host_list(hosts)}))
-        docker_defaults = not asked.native and (self.policy.strict or plan.get("evaluations", False))
+        docker_defaults = not asked.native and (in_group or self.policy.strict or plan.get("evaluations", False))
         found = [] if asked.native else [*asked.differences, *_of_class(asked, plan)]
         is_accepted = "no-configuration" in self.policy.accepted
         if asked.default_image and (is_accepted or docker_defaults and not self.policy.strict):

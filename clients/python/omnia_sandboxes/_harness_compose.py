@@ -1,4 +1,4 @@
-"""Turns a compose file with one service into a Container, and refuses what a sandbox cannot honour."""
+"""Turns a compose file into the Containers of its services, and refuses what a sandbox cannot honour."""
 
 from __future__ import annotations
 
@@ -10,9 +10,20 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from dotenv import dotenv_values
-
-from ._harness_compose_file import as_compose, load, number, seconds, size_in_bytes
+from . import _harness_compose_links as links
+from ._group import MAX_MEMBERS
+from ._harness_compose_file import (
+    File,
+    as_compose,
+    as_mapping,
+    is_true,
+    nested,
+    number,
+    seconds,
+    size_in_bytes,
+    variables_in,
+)
+from ._harness_compose_volumes import refuse_shared, volumes_of
 from ._harness_container import Container, Health, Pairs, Recipe, Ulimit, Words
 from ._harness_differences import Difference
 from ._harness_shell import ULIMITS
@@ -22,15 +33,14 @@ _HONOURED = {
     "image", "user", "working_dir", "environment", "env_file", "command", "entrypoint", "healthcheck", "platform",
     "network_mode", "networks", "cpus", "mem_limit", "storage_opt.size", "build", "stdin_open", "shm_size", "restart",
     "extra_hosts", "hostname", "ulimits", "deploy.resources.limits.cpus", "deploy.resources.limits.memory",
+    "volumes", "depends_on", "container_name",
 }
 _REPORTED = {"ports", "cpuset", "memswap_limit"}
 # These do not change what a command sees.
 _IGNORED = {
-    "container_name", "pull_policy", "init", "expose", "labels", "logging", "stop_grace_period", "stop_signal", "tty",
+    "pull_policy", "init", "expose", "labels", "logging", "stop_grace_period", "stop_signal", "tty",
     "mem_reservation", "deploy.resources.reservations.cpus", "deploy.resources.reservations.memory",
 }
-# The definitions of volumes, secrets and configs have no effect unless the service uses them, which is refused.
-_TOP_LEVEL = {"services", "networks", "name", "version", "volumes", "secrets", "configs"}
 _CAUSES = {
     "gpus": "a sandbox has no GPUs",
     "deploy.resources.reservations.devices": "a sandbox has no GPUs or other devices",
@@ -39,64 +49,77 @@ _CAUSES = {
     "privileged": "a sandbox is never privileged",
     "cap_add": "a sandbox's capabilities are fixed",
     "cap_drop": "a sandbox's capabilities are fixed",
-    "volumes": "a sandbox mounts nothing; use the sample's files",
+    "volumes_from": "services cannot share a volume",
 }
 _ARCHITECTURES = {
     "linux/amd64": "x86_64", "linux/x86_64": "x86_64", "linux/arm64": "aarch64", "linux/arm64/v8": "aarch64",
 }
 _BUILD_KEYS = {"context", "dockerfile", "args", "target", "tags", "labels", "cache_from", "cache_to", "pull"}
 _HOST_GATEWAY = "host-gateway"
+_BY_NAME = Difference("services", "services find each other in /etc/hosts, and not by DNS, ping or a common subnet")
 
 
-class File:
-    """A compose file whose relative paths start in folder. Its variables have been substituted."""
-
-    def __init__(self, text: str, folder: Path, variables: Mapping[str, str]) -> None:
-        self.folder = folder
-        self.variables = {**_variables_in(folder / ".env"), **variables}
-        self.document = _mapping("the document", load(text, self.variables))
-        services = _mapping("services", self.document.get("services"))
-        self.services = {name: _mapping(f"services.{name}", service) for name, service in services.items()}
-
-
-def read(file: File) -> Container:
-    """Raises ValueError with all refusals."""
+def read(file: File, main: str = "default") -> Container:
+    """Returns the main service, or the only one. It raises ValueError with all refusals."""
     if not file.services:
         raise ValueError("it has no services: define one")
-    if len(file.services) > 1:
-        raise ValueError(f"it has several services ({', '.join(file.services)}), and a sandbox is one container")
-    [(name, service)] = file.services.items()
-    if refusals := list(_refusals(file.document, service)):
+    refuse_shared(file)
+    dependencies = links.dependencies(file)
+    if len(file.services) == 1:
+        return _container(file, *file.services)
+    if len(file.services) > MAX_MEMBERS:
+        raise ValueError(f"it has {len(file.services)} services, and a group may have {MAX_MEMBERS}")
+    containers, refusals = {}, []
+    for name in file.services:
+        try:
+            container = _container(file, name)
+            containers[name] = replace(container, networks=links.networks(file, name), depends_on=dependencies[name])
+        except ValueError as error:
+            refusals.append(f"service {name}: {error}")
+    if main not in file.services:
+        refusals.append(f"it has no service named {main}: rename one, or give it x-default: true")
+    if refusals:
         raise ValueError("; ".join(refusals))
-    build = _build(service["build"], file) if service.get("build") else None
+    first = containers.pop(main)
+    return replace(first, others=tuple(containers.values()), differences=(*first.differences, _BY_NAME))
+
+
+def _container(file: File, name: str) -> Container:
+    service, origin = file.services[name], file.origins.get(name, file)
+    if refusals := [*_refusals(service), *links.refusals(file, name)]:
+        raise ValueError("; ".join(refusals))
+    build = _build(service["build"], origin) if service.get("build") else None
     if build and build.refusal and not service.get("image"):
         raise ValueError(build.refusal)
 
-    limits = _nested(service, "deploy", "resources", "limits")
+    limits = nested(service, "deploy", "resources", "limits")
     cpus = service.get("cpus") or limits.get("cpus")
     memory = _quantity("the memory limit", service.get("mem_limit") or limits.get("memory"))
-    hosts = _hosts(service)
+    hosts = _hosts(service, links.loopback_names(file, name))
+    volumes = volumes_of(file, name)
+    copies = [Difference("copied-mount", f"root can change the copy at {v.target}") for v in volumes if v.source]
     return Container(
         name=name,
         image=service.get("image") or None,
         build=build,
         cpu=number("cpus", cpus or 0) or None,
         memory=memory,
-        disk=_quantity("storage_opt.size", _nested(service, "storage_opt").get("size")),
+        disk=_quantity("storage_opt.size", nested(service, "storage_opt").get("size")),
         shared_memory=_quantity("shm_size", service.get("shm_size")),
-        network=_has_network(file.document, service),
+        network=links.reaches_outside(file, name),
         user=service.get("user") or None,
         working_dir=service.get("working_dir") or None,
-        env=tuple(sorted(_environment(service, file.folder, file.variables).items())),
+        env=tuple(sorted(_environment(service, origin.folder, origin.variables).items())),
         entrypoint=_words("entrypoint", service.get("entrypoint")),
         cmd=_words("command", service.get("command")),
-        stdin_open=_is_true(service.get("stdin_open")),
+        stdin_open=is_true(service.get("stdin_open")),
         restart=_restart(service.get("restart")),
-        health=healthcheck(_nested(service, "healthcheck")),
+        health=healthcheck(nested(service, "healthcheck")),
         architecture=_ARCHITECTURES.get(service.get("platform") or ""),
         hosts=tuple((host, address) for host, address in hosts if address != _HOST_GATEWAY),
-        ulimits=tuple(_ulimit(*item) for item in sorted(_nested(service, "ulimits").items())),
-        differences=tuple(_differences(service, memory, hosts)),
+        ulimits=tuple(_ulimit(*item) for item in sorted(nested(service, "ulimits").items())),
+        volumes=volumes,
+        differences=(*_differences(service, memory, hosts), *copies),
     )
 
 
@@ -126,10 +149,7 @@ def _differences(service: Mapping[str, Any], memory: str | None, hosts: Pairs) -
             yield Difference("extra_hosts", f"{host} has the address {address}, which the sandbox may not reach")
 
 
-def _refusals(document: Mapping[str, Any], service: Mapping[str, Any]) -> Iterator[str]:
-    for key in document:
-        if key not in _TOP_LEVEL and not key.startswith("x-"):
-            yield f"{key} is not supported"
+def _refusals(service: Mapping[str, Any]) -> Iterator[str]:
     if not service.get("image") and not service.get("build"):
         yield "image is missing"
     for key in ("image", "user", "working_dir", "hostname"):
@@ -145,11 +165,6 @@ def _refusals(document: Mapping[str, Any], service: Mapping[str, Any]) -> Iterat
         yield f"network_mode {mode} is not supported (give none, or leave it out)"
     if (platform := service.get("platform")) and str(platform) not in _ARCHITECTURES:
         yield f"platform {platform} is not supported (give linux/amd64 or linux/arm64)"
-    for name, attachment in _networks(service).items():
-        for key in attachment or ():
-            yield f"networks.{name}.{key} is not supported"
-        if _is_true(_nested(document, "networks", name).get("external")):
-            yield f"the external network {name} is not supported"
 
 
 def _other_keys(mapping: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, object]]:
@@ -160,25 +175,9 @@ def _other_keys(mapping: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[
         if key in known or name.startswith("x-") or not value or str(value).lower() == "false":
             continue
         if any(other.startswith(key + ".") for other in known):
-            yield from _other_keys(_mapping(key, value), key + ".")
+            yield from _other_keys(as_mapping(key, value), key + ".")
         else:
             yield key, value
-
-
-def _mapping(key: str, value: object) -> dict[str, Any]:
-    if value is not None and not isinstance(value, dict):
-        raise ValueError(f"{key} is not a mapping")
-    return value or {}
-
-
-def _nested(mapping: Mapping[str, Any], *keys: str) -> Mapping[str, Any]:
-    for key in keys:
-        mapping = _mapping(key, mapping.get(key))
-    return mapping
-
-
-def _is_true(value: object) -> bool:
-    return str(value).lower() in ("true", "yes", "on", "y")
 
 
 def _quantity(key: str, text: object) -> str | None:
@@ -189,22 +188,6 @@ def _quantity(key: str, text: object) -> str | None:
     return f"{size >> 20}Mi" if size else None
 
 
-def _networks(service: Mapping[str, Any]) -> Mapping[str, Any]:
-    networks = service.get("networks") or ["default"]
-    return dict.fromkeys(map(str, networks)) if isinstance(networks, list) else _mapping("networks", networks)
-
-
-def _has_network(document: Mapping[str, Any], service: Mapping[str, Any]) -> bool:
-    if mode := service.get("network_mode"):
-        return bool(mode != "none")
-    return not all(_is_true(_nested(document, "networks", name).get("internal")) for name in _networks(service))
-
-
-def _variables_in(file: Path) -> dict[str, str]:
-    values = dotenv_values(file) if file.is_file() else {}
-    return {name: value for name, value in values.items() if value is not None}
-
-
 def _environment(service: Mapping[str, Any], folder: Path, variables: Mapping[str, str]) -> dict[str, str]:
     environment: dict[str, str] = {}
     files = service.get("env_file") or []
@@ -213,9 +196,9 @@ def _environment(service: Mapping[str, Any], folder: Path, variables: Mapping[st
         if options.get("format"):
             raise ValueError("env_file.format is not supported")
         file = folder / str(options.get("path"))
-        if not file.is_file() and _is_true(options.get("required", True)):
+        if not file.is_file() and is_true(options.get("required", True)):
             raise ValueError(f"the env_file {file} does not exist")
-        environment.update(_variables_in(file))
+        environment.update(variables_in(file))
 
     return {**environment, **_assignments("environment", service.get("environment"), variables)}
 
@@ -225,14 +208,14 @@ def _assignments(key: str, entries: object, variables: Mapping[str, str]) -> dic
     if isinstance(entries, list):
         parts = (str(entry).partition("=") for entry in entries)
         entries = {name: value if equals else None for name, equals, value in parts}
-    values = {name: variables.get(name) if value is None else value for name, value in _mapping(key, entries).items()}
+    values = {name: variables.get(name) if value is None else value for name, value in as_mapping(key, entries).items()}
     if not all(isinstance(value, (str, type(None))) for value in values.values()):
         raise ValueError(f"{key} has a list or a mapping as a value: put it in quotes")
     return {name: value for name, value in values.items() if value is not None}
 
 
 def _build(definition: object, file: File) -> Recipe:
-    options = {"context": definition} if isinstance(definition, str) else _mapping("build", definition)
+    options = {"context": definition} if isinstance(definition, str) else as_mapping("build", definition)
     context = (file.folder / str(options.get("context") or ".")).resolve()
     dockerfile = str(options.get("dockerfile") or "Dockerfile")
     refusal = ""
@@ -262,14 +245,13 @@ def _restart(policy: object) -> str:
     return str(policy)
 
 
-def _hosts(service: Mapping[str, Any]) -> Pairs:
-    """Reads hostname, and extra_hosts as a mapping or as a list of NAME=ADDRESS or NAME:ADDRESS."""
+def _hosts(service: Mapping[str, Any], own_names: Words) -> Pairs:
+    """Reads extra_hosts as a mapping or as a list of NAME=ADDRESS or NAME:ADDRESS."""
     entries = service.get("extra_hosts") or []
     if not isinstance(entries, list):
-        by_name = _mapping("extra_hosts", entries).items()
+        by_name = as_mapping("extra_hosts", entries).items()
         entries = [f"{name}={ip}" for name, ips in by_name for ip in (ips if isinstance(ips, list) else [ips])]
-    if name := service.get("hostname"):
-        entries = [*entries, f"{name}=127.0.0.1"]
+    entries = [*entries, *(f"{name}=127.0.0.1" for name in own_names)]
     hosts = []
     for entry in entries:
         match = re.fullmatch(r"([\w.-]+)[=:]\[?([0-9A-Fa-f.:]+|host-gateway)]?", str(entry))
@@ -292,7 +274,7 @@ def _ulimit(name: str, value: object) -> Ulimit:
 def healthcheck(check: Mapping[str, Any]) -> Health:
     test = check.get("test") or []
     words = tuple(map(str, test if isinstance(test, list) else ["CMD-SHELL", test]))
-    if _is_true(check.get("disable")) or words == ("NONE",):
+    if is_true(check.get("disable")) or words == ("NONE",):
         return Health(("NONE",))
     if words and (words[0] not in ("CMD", "CMD-SHELL") or not any(words[1:2])):
         raise ValueError("healthcheck.test is not valid: give a command line, or a list that begins with CMD")

@@ -1,4 +1,4 @@
-"""Reads the text of a compose file as Docker Compose does: its YAML, its variables and its units."""
+"""Reads the text of a compose file as Docker Compose does: its YAML, variables, includes and units."""
 
 from __future__ import annotations
 
@@ -7,9 +7,11 @@ import re
 from collections.abc import Mapping
 from contextlib import suppress
 from decimal import Decimal
+from pathlib import Path
 from typing import Any
 
 import yaml
+from dotenv import dotenv_values
 
 _VARIABLE = re.compile(r"\$(?:(?P<dollar>\$)|(?P<name>[A-Za-z_]\w*)|\{)", re.ASCII)
 _EXPRESSION = re.compile(r"([A-Za-z_]\w*)(?:(:?)([-+?])(.*))?", re.ASCII | re.DOTALL)
@@ -17,6 +19,52 @@ _SIZE = re.compile(r"(\d+(?:\.\d+)?) ?(?:([kmgt])i?)?b?", re.IGNORECASE)
 _NOT_TEXT = re.compile(r"(True|TRUE|False|FALSE|[-+]?(0[xob][\da-fA-F]+|(\d[\d_]*\.?\d*|\.\d+)([eE][-+]?\d+)?))$")
 _DURATION_PART = re.compile(r"(\d+(?:\.\d+)?)(us|ms|s|m|h)")
 _UNIT_SECONDS = {"us": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600}
+# The definitions of secrets and configs have no effect unless a service uses them, which is refused.
+_TOP_LEVEL = {"services", "networks", "name", "version", "volumes", "secrets", "configs", "include"}
+_MAX_INCLUDE_DEPTH = 10
+
+
+class File:
+    """A compose file with all that it includes. Its variables have been substituted."""
+
+    def __init__(self, text: str, folder: Path, variables: Mapping[str, str], depth: int = 0) -> None:
+        self.folder = folder
+        self.variables = {**variables_in(folder / ".env"), **variables}
+        document = as_mapping("the document", load(text, self.variables))
+        for key in document:
+            if key not in _TOP_LEVEL and not key.startswith("x-"):
+                raise ValueError(f"{key} is not supported")
+        self.services, self.networks, self.volumes = (
+            {name: as_mapping(f"{key}.{name}", each) for name, each in nested(document, key).items()}
+            for key in ("services", "networks", "volumes")
+        )
+        # The file of each included service, whose folder and variables apply to it.
+        self.origins: dict[str, File] = {}
+        for entry in as_list("include", document.get("include")):
+            self._add(self._included(entry if isinstance(entry, dict) else {"path": entry}, depth + 1))
+
+    def _included(self, options: Mapping[str, Any], depth: int) -> File:
+        if not isinstance(options.get("path"), str) or options.keys() - {"path", "project_directory"}:
+            raise ValueError(f"include has {options}: give one path, and at most a project_directory")
+        path = (self.folder / options["path"]).resolve()
+        if not path.is_file():
+            raise ValueError(f"the included file {path} does not exist")
+        if depth > _MAX_INCLUDE_DEPTH:
+            raise ValueError(f"{path} includes itself, or is more than {_MAX_INCLUDE_DEPTH} includes deep")
+        folder = self.folder / str(options.get("project_directory") or path.parent)
+        return File(path.read_text("utf-8"), folder, self.variables, depth)
+
+    def _add(self, other: File) -> None:
+        for name, service in other.services.items():
+            origin = other.origins.get(name, other)
+            same_folder = self.origins.get(name, self).folder == origin.folder
+            if name in self.services and not (same_folder and self.services[name] == service):
+                raise ValueError(f"the service {name} is also in an included file: define it once")
+            self.services[name] = service
+            self.origins[name] = origin
+        for own, included in ((self.networks, other.networks), (self.volumes, other.volumes)):
+            for name, definition in included.items():
+                own[name] = {**definition, **own.get(name, {})}
 
 
 class _Unquoted(str):
@@ -113,6 +161,33 @@ def _evaluate(expression: str, variables: Mapping[str, str]) -> str:
     if operator == "?":
         raise ValueError(f"the variable {name} is required: {substitute(argument, variables) or 'set it'}")
     return substitute(argument, variables)
+
+
+def as_list(key: str, value: object) -> list[Any]:
+    if value is not None and not isinstance(value, list):
+        raise ValueError(f"{key} is not a list")
+    return value or []
+
+
+def as_mapping(key: str, value: object) -> dict[str, Any]:
+    if value is not None and not isinstance(value, dict):
+        raise ValueError(f"{key} is not a mapping")
+    return value or {}
+
+
+def nested(mapping: Mapping[str, Any], *keys: str) -> Mapping[str, Any]:
+    for key in keys:
+        mapping = as_mapping(key, mapping.get(key))
+    return mapping
+
+
+def is_true(value: object) -> bool:
+    return str(value).lower() in ("true", "yes", "on", "y")
+
+
+def variables_in(file: Path) -> dict[str, str]:
+    values = dotenv_values(file) if file.is_file() else {}
+    return {name: value for name, value in values.items() if value is not None}
 
 
 def size_in_bytes(key: str, text: object) -> int:

@@ -12,6 +12,8 @@ from ._harness_differences import Difference
 Pairs = tuple[tuple[str, str], ...]
 Words = tuple[str, ...]
 
+STARTED, HEALTHY, COMPLETED = CONDITIONS = ("service_started", "service_healthy", "service_completed_successfully")
+
 # Commands whose only purpose is to keep a container running, which a sandbox does anyway.
 _KEEP_ALIVE = re.compile(r"(\S*/)?(tail -[fF] /dev/null|sleep (inf|infinity)|(ba)?sh)")
 
@@ -81,6 +83,13 @@ class Ulimit(NamedTuple):
     hard: int
 
 
+class Volume(NamedTuple):
+    """A folder of the container's own, or with a source the copy of a task's file or folder."""
+
+    target: str
+    source: Path | None = None
+
+
 @dataclass(frozen=True)
 class Container:
     """None leaves a setting to the image or the class."""
@@ -109,6 +118,13 @@ class Container:
     # Pairs of a name and its address.
     hosts: Pairs = ()
     ulimits: tuple[Ulimit, ...] = ()
+    volumes: tuple[Volume, ...] = ()
+    # The next three are for a task with several services. Its main service has all the others.
+    others: tuple[Container, ...] = ()
+    # Pairs of a network and the container's names on it.
+    networks: tuple[tuple[str, Words], ...] = ()
+    # Pairs of a service and one of CONDITIONS.
+    depends_on: Pairs = ()
     differences: tuple[Difference, ...] = ()
     # A native configuration was written for sandboxes, so Docker's defaults never apply.
     native: bool = False

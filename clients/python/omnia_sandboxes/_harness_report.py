@@ -14,6 +14,7 @@ from ._harness_check import Checked, Checker
 from ._harness_container import Container, Recipe
 from ._harness_differences import Difference, some
 from ._results import CommandResult
+from ._wait import together
 
 CHECKS_AT_ONCE = 16
 
@@ -56,18 +57,14 @@ class CheckedRun(_harness.Run):
                 except SandboxError as error:
                     return error
 
-        checks = {each: asyncio.create_task(check(each)) for each in {container for _, container in tasks}}
-        try:
-            results = dict(zip(checks, await asyncio.gather(*checks.values())))
-        finally:
-            for unfinished in checks.values():
-                unfinished.cancel()
+        distinct = {container for _, container in tasks}
+        results = dict(zip(distinct, await together(map(check, distinct))))
         by_task: dict[str, list[Difference]] = {}
         used = []
         for task, container in tasks:
             if isinstance(result := results[container], Checked):
-                by_task.setdefault(task, []).extend(result.container.differences)
-                used.append(result.describe())
+                by_task.setdefault(task, []).extend(result.differences)
+                used += [each.describe() for each in result.services]
         print_section("The sandboxes use:", some(used))
         print_section("Differences from Docker:", await self._describe(by_task))
         return results

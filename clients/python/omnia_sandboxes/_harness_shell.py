@@ -31,21 +31,28 @@ find / -xdev \( -path /proc -o -path /sys -o -path /dev -o -path '/.omnia*' -o -
   -o -path /etc/resolv.conf -o -path /run \) -prune -o \( -user 65534 -o -group 65534 \) ! -type l -print |
   while IFS= read -r f; do touch -c -r "$f" "$f" || echo "$f"; done | head -n 1"""
 
-# It gives up on a command that keeps failing from the start, because Docker would not report its container as running.
-_RESTART = f"""policy=$1 most=$2 restarts=0 began=$(date +%s); shift 2
+# Prints the hosts that bypass the egress proxy, and then the addresses and names of a group's members.
+DIRECT_HOSTS = """printf %s "$NO_PROXY"; while read -r address name rest; do
+  [ "$rest" != "# member of the group" ] || printf ,%s "$address" "$name"; done </etc/hosts"""
+
+RESTART_NOTICE = "(restarting after a failure)"
+# Unless patient, it gives up on a command that keeps failing from the start, which Docker would not report as running.
+_RESTART = f"""policy=$1 most=$2 patience=$3 restarts=0 began=$(date +%s); shift 3
 {_KEEP_VARIABLES}
 while :; do
   "$@"; code=$?
   [ $policy$code = on-failure0 ] || [ $restarts = $most ] && exit $code
-  [ $code != 0 ] && [ $restarts = 3 ] && [ $(date +%s) -le $((began + 1)) ] && exit $code
+  [ $code != 0 ] && [ $restarts = $patience ] && [ $(date +%s) -le $((began + 1)) ] && exit $code
+  [ $code = 0 ] || echo '{RESTART_NOTICE}' >&2
   restarts=$((restarts + 1))
   if [ $restarts -le 3 ]; then sleep 0.1; else sleep 1; fi
 done"""
 
 
-def restarting(command: Words, restart: str) -> Words:
+def restarting(command: Words, restart: str, patient: bool) -> Words:
     policy, _, most = restart.partition(":")
-    return command if policy == "no" else (*SHELL, _RESTART, "sh", policy, most.lstrip("0") or "unlimited", *command)
+    limits = (most.lstrip("0") or "unlimited", "unlimited" if patient else "3")
+    return command if policy == "no" else (*SHELL, _RESTART, "sh", policy, *limits, *command)
 
 
 def set_limits(limits: Sequence[Ulimit]) -> str:

@@ -1,9 +1,7 @@
-"""Does in a new sandbox what Docker does before a container counts as started."""
+"""Does in a new sandbox what Docker does before it starts a container's command."""
 
 from __future__ import annotations
 
-import asyncio
-import time
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -12,9 +10,10 @@ from typing import Protocol, TypeVar
 
 from . import _harness_shell as shell
 from ._asyncio import AsyncSandbox
+from ._commands import AsyncCommands
 from ._errors import SandboxError, ToolError
 from ._harness_check import Checked
-from ._harness_container import Container
+from ._harness_container import Container, Volume
 from ._harness_differences import Difference
 from ._harness_report import CheckedRun
 from ._process import AsyncCommandHandle
@@ -22,11 +21,7 @@ from ._results import CommandResult
 
 T = TypeVar("T")
 
-# How long the service's command is watched for an early failure, and the pause between two health checks.
-SETTLE_SECONDS = 1
 SCRIPT_SECONDS = 120
-# How much of a failed command's output an error quotes.
-QUOTED_CHARACTERS = 2000
 # How many user IDs the kubelet gives a pod by default.
 DEFAULT_IDS = 1 << 16
 NO_OWNERS = "--no-same-owner"
@@ -42,22 +37,29 @@ class Start:
     def __init__(self, run: CheckedRun, checked: Checked, sandbox: AsyncSandbox, call: Call) -> None:
         self._run = run
         self._checked = checked
-        self._asked = checked.container
+        self.asked = checked.container
         self._sandbox = sandbox
-        self._call = call
-        self._env = dict(self._asked.env)
+        self.call = call
+        # A check of the whole group would use up the short waits for the command.
+        self.commands = AsyncCommands(sandbox._front.alone())
+        self._root = "root" if checked.full_root else None
+        self._env = dict(self.asked.env)
         self._found: list[Difference] = []
 
     async def prepare(self) -> Container:
         """Returns the container with the variables for its commands, and the differences that only a sandbox shows."""
-        asked, files = self._asked, self._sandbox.files
+        asked, files = self.asked, self._sandbox.files
+        for volume in asked.volumes:
+            await self.call(partial(self._provide, volume), repeatable=True)
         if asked.working_dir:
-            owner = "root" if self._checked.docker_defaults and self._checked.full_root else None
-            await self._call(partial(files.make_dir, asked.working_dir, user=owner), repeatable=True)
+            owner = self._root if self._checked.docker_defaults else None
+            await self.call(partial(files.make_dir, asked.working_dir, user=owner), repeatable=True)
         if asked.user:  # An unknown user fails here, and not in the model's first tool call.
-            await self._call(partial(files.get_info, "/", user=asked.user), repeatable=True)
+            await self.call(partial(files.get_info, "/", user=asked.user), repeatable=True)
         if asked.architecture:
             await self._check_architecture(asked.architecture)
+        if asked.network and asked.networks and (direct := (await self._script(shell.DIRECT_HOSTS)).stdout):
+            self._env.update(NO_PROXY=direct, no_proxy=direct)  # The pod's own lacks the addresses.
         if asked.hosts:
             await self._add_hosts()
         if asked.ulimits:
@@ -67,41 +69,46 @@ class Start:
             await self._check_ids()
         return replace(asked, env=tuple(self._env.items()), differences=(*asked.differences, *self._found))
 
-    async def start_service(self, watch: bool = True) -> None:
-        """Starts the container's command, and waits until it is healthy, or with watch has not failed at once."""
-        asked = self._asked
-        service = None
-        if asked.command:
-            command = shell.limited(shell.restarting(asked.command, asked.restart), asked.ulimits)
-            service = await self._call(lambda: self._sandbox.commands.run(
-                command, asked.working_dir, self._env, background=True, stdin=asked.stdin_open, user=asked.user,
-            ))
-        if asked.health.command:
-            await self._wait_until_healthy(service)
-        elif service and watch:
-            await self._settle(service)
+    async def launch(self, patient: bool) -> AsyncCommandHandle | None:
+        """Starts the container's command, if it has one."""
+        asked = self.asked
+        if not asked.command:
+            return None
+        command = shell.limited(shell.restarting(asked.command, asked.restart, patient), asked.ulimits)
+        return await self.call(lambda: self.commands.run(
+            command, asked.working_dir, self._env, background=True, stdin=asked.stdin_open, user=asked.user,
+        ))
 
-    async def _exec(self, command: Sequence[str], timeout: float, user: str | None) -> CommandResult:
-        run = partial(self._sandbox.commands.run, command, self._asked.working_dir, self._env, timeout, user=user)
+    async def exec(self, command: Sequence[str], timeout: float, user: str | None) -> CommandResult:
+        run = partial(self._sandbox.commands.run, command, self.asked.working_dir, self._env, timeout, user=user)
         try:
-            return await self._call(run, repeatable=True)
+            return await self.call(run, repeatable=True)
         except ToolError as error:
             if not error.code:
                 raise
             return CommandResult("", str(error), 127, timed_out=False, truncated=False)
 
     async def _script(self, script: str, *arguments: str) -> CommandResult:
-        user = "root" if self._checked.full_root else None
-        return await self._exec([*shell.SHELL, script, "sh", *arguments], SCRIPT_SECONDS, user)
+        return await self.exec([*shell.SHELL, script, "sh", *arguments], SCRIPT_SECONDS, self._root)
+
+    async def _provide(self, volume: Volume) -> None:
+        """As in Docker, a new volume has the image's files, and a mount hides them."""
+        files = self._sandbox.files
+        if not volume.source:
+            await files.make_dir(volume.target, user=self._root)
+            return
+        with suppress(FileNotFoundError):
+            await files.remove(volume.target, recursive=True, user=self._root)
+        await files.upload(volume.source, volume.target, user=self._root)
 
     async def _check_architecture(self, wanted: str) -> None:
-        found = (await self._exec(["uname", "-m"], SCRIPT_SECONDS, None)).stdout.strip()
+        found = (await self.exec(["uname", "-m"], SCRIPT_SECONDS, None)).stdout.strip()
         if found != wanted:
             message = f"the task's platform needs {wanted}, but its sandbox runs on {found or 'an unknown one'}"
             raise SandboxError(message + ": use a class that selects such nodes", "Configuration")
 
     async def _add_hosts(self) -> None:
-        hosts = self._asked.hosts
+        hosts = self.asked.hosts
         replaced = dict(hosts).keys() - {"localhost"}  # The file leads the class's hosts to the egress proxy.
         existing = (await self._script("cat /etc/hosts")).stdout.splitlines()
         lines = [" ".join(word for word in line.split() if word not in replaced) for line in existing]
@@ -127,7 +134,7 @@ class Start:
 
     async def _find_unmapped(self, count: str) -> None:
         image = self._checked.image
-        search = self._run.searches[image, self._asked.build]
+        search = self._run.searches[image, self.asked.build]
         async with search.lock:
             result = search.result = search.result or await self._script(shell.FIND_UNMAPPED)
         if file := result.stdout.strip():
@@ -136,30 +143,3 @@ class Start:
         elif result.exit_code:
             cause = "has too many files" if result.timed_out else "lacks find"
             self._found.append(Difference("unmapped-owners", f"{image} {cause}, so its owners were not checked"))
-
-    async def _settle(self, service: AsyncCommandHandle | None) -> None:
-        """Waits for SETTLE_SECONDS, and fails if the service's command has failed."""
-        pause = time.monotonic() + SETTLE_SECONDS
-        with suppress(TimeoutError):
-            result = await self._call(partial(service.wait, timeout=SETTLE_SECONDS)) if service else None
-            if result and result.exit_code != 0:
-                message = f"the service's command has exited with {result.exit_code}: {_quote(result)}"
-                raise SandboxError(message, "ServiceFailed")
-        await asyncio.sleep(pause - time.monotonic())
-
-    async def _wait_until_healthy(self, service: AsyncCommandHandle | None) -> None:
-        check = self._asked.health.completed()
-        deadline = time.monotonic() + check.deadline
-        while True:
-            await self._settle(service)
-            result = await self._exec(check.command, check.timeout, self._asked.user)
-            if result.exit_code == 0:
-                return
-            if time.monotonic() >= deadline:
-                outcome = "it timed out" if result.timed_out else f"exit code {result.exit_code}: {_quote(result)}"
-                message = f"the service's healthcheck has not passed within {check.deadline:g} seconds: {outcome}"
-                raise SandboxError(message, "ServiceFailed")
-
-
-def _quote(result: CommandResult) -> str:
-    return (result.stdout + result.stderr)[-QUOTED_CHARACTERS:]

@@ -59,15 +59,15 @@ class Calls:
         self._folder = self._config.working_dir or "."
         self._turns = Turns(self._report, self._record)
 
-    async def prepare(self) -> None:
-        """Does what Docker does before a container counts as started."""
+    async def prepare(self) -> Start:
+        """Does what Docker does before it starts a container's command."""
         start = Start(self._run, self._checked, self.sandbox, self._call)
         self._config = await start.prepare()
         await self._report(*self._config.differences)
         self._run.checker.policy.enforce(self._config.differences)
         if not self._config.working_dir:
             self._folder = (await self._call(partial(self.sandbox.files.get_info, "."), repeatable=True)).path
-        await start.start_service()
+        return start
 
     async def _report(self, *differences: Difference) -> None:
         listed: list[Any] = [asdict(each) for each in differences]

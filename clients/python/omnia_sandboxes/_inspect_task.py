@@ -22,6 +22,7 @@ from inspect_ai.util._sandbox.docker.config import COMPOSE_GENERIC_YAML
 from inspect_ai.util._sandbox.environment import sandbox_prebuilt
 
 from . import _harness_compose
+from ._harness_compose_file import File, is_true
 from ._harness_container import Container, Health, Recipe
 from ._harness_differences import Difference
 from ._inspect_config import OmniaConfig
@@ -77,9 +78,19 @@ def container_of(config: SandboxEnvironmentConfigType | None, metadata: Mapping[
     if isinstance(config, str) and Path(config).resolve() in _doubtful:
         doubt = Difference("local-configuration", f"Inspect may have chosen {config} over the task's own")
         container = replace(container, differences=(*container.differences, doubt))
-    if container.image and sandbox_prebuilt():
-        container = replace(container, build=None)
+    if sandbox_prebuilt():
+        container = _prebuilt(container)
     return replace(container, source=source, stdin_open=True)  # Some programs end with their input.
+
+
+def _prebuilt(container: Container) -> Container:
+    others = tuple(map(_prebuilt, container.others))
+    return replace(container, build=None if container.image else container.build, others=others)
+
+
+def _compose(file: File) -> Container:
+    marked = [name for name, service in file.services.items() if is_true(service.get("x-default"))]
+    return _harness_compose.read(file, max(marked, default="default"))  # Inspect takes the last in Compose's order.
 
 
 def _read(config: SandboxEnvironmentConfigType | None, metadata: Mapping[str, object]) -> Container:
@@ -90,7 +101,7 @@ def _read(config: SandboxEnvironmentConfigType | None, metadata: Mapping[str, ob
         return _native(config)
     if isinstance(config, ComposeConfig):
         text = yaml.safe_dump(config.model_dump(mode="json", by_alias=True, exclude_none=True))
-        return _harness_compose.read(_harness_compose.File(text, Path(), os.environ))
+        return _compose(File(text, Path(), os.environ))
     if not isinstance(config, str):
         raise ValueError("give a compose file, a Dockerfile, a ComposeConfig or an OmniaConfig")
     file = Path(config).absolute()
@@ -98,7 +109,7 @@ def _read(config: SandboxEnvironmentConfigType | None, metadata: Mapping[str, ob
     if is_dockerfile(config):  # These are the settings that Inspect gives Docker.
         return Container(build=Recipe(file.parent.resolve(), file.name), cmd=KEEP_ALIVE)
     of_sample = {METADATA_PREFIX + key.replace(" ", "_").upper(): str(value) for key, value in metadata.items()}
-    return _harness_compose.read(_harness_compose.File(text, file.parent, {**os.environ, **of_sample}))
+    return _compose(File(text, file.parent, {**os.environ, **of_sample}))
 
 
 def _native(config: OmniaConfig) -> Container:

@@ -27,13 +27,16 @@ from ._errors import BuildFailed, Interrupted, SandboxError, ToolError
 from ._front import retry
 from ._harbor_faults import RuntimeRequestError
 from ._harbor_plugin import OmniaPlugin
+from ._harbor_task import MAIN_SERVICE
 from ._harness_check import Checked
 from ._harness_container import Container, Words
 from ._harness_differences import Difference
 from ._harness_report import CheckedRun
+from ._harness_services import Service, start_all
 from ._harness_start import Start
 from ._harness_turns import Turns
 from ._settings import ALL_HOSTS
+from ._wait import together
 
 __all__ = ["OmniaEnvironment", "OmniaPlugin", "RuntimeRequestError"]
 
@@ -58,17 +61,19 @@ def _run_in(runtime: str) -> CheckedRun:
 
 
 class OmniaEnvironment(BaseEnvironment):
-    """One sandbox with the task's image or Dockerfile, size and network. Its class must have full root."""
+    """A sandbox for each of the task's services, with its image, size and network. The class must have full root."""
 
     options_model = OmniaOptions
     options: OmniaOptions
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        self._container = self._container_for(force_build=False)
+        # Both are by the name of the service.
+        self._containers = {MAIN_SERVICE: self._container_for(force_build=False)}
+        self._sandboxes: dict[str, AsyncSandbox] = {}
+        self._services: list[Service] = []
         self._turns = Turns(self._report, lambda fault: self._faults.record(fault))
         self._starting: asyncio.Task[None] | None = None
-        self._sandbox: AsyncSandbox | None = None
         self._last_call_was_cancelled = False
 
     @staticmethod
@@ -79,7 +84,7 @@ class OmniaEnvironment(BaseEnvironment):
     def capabilities(self) -> EnvironmentCapabilities:
         return EnvironmentCapabilities(
             disable_internet=True, dynamic_network_policy=True, network_allowlist=True,
-            network_allowlist_hostnames=True, network_allowlist_wildcard_hostnames=True,
+            network_allowlist_hostnames=True, network_allowlist_wildcard_hostnames=True, docker_compose=True,
         )
 
     @classmethod
@@ -111,6 +116,8 @@ class OmniaEnvironment(BaseEnvironment):
             found.append(f"the operating system {config.os.value} (leave the task out)")
         if self._host_mounts:
             found.append("mounts from the host (put the files into the image)")
+        if self.extra_docker_compose_paths:
+            found.append("--extra-docker-compose (put its services into the task's compose file)")
         if found:
             raise ValueError(f"Omnia sandboxes cannot run {self.environment_name}, which has {'; '.join(found)}")
 
@@ -148,14 +155,12 @@ class OmniaEnvironment(BaseEnvironment):
         try:
             asked = _harbor_task.container_of(
                 self.environment_dir.resolve(), self.task_env_config.docker_image, force_build, variables,
+                self._allow_lists,
             )
         except ValueError as error:
             raise ValueError(f"Omnia sandboxes cannot run {self.environment_name}: {error}") from None
-        lists = self._allow_lists
-        network = asked.network and any(lists)
         return replace(
             asked, cpu=asked.cpu or cpus, memory=asked.memory or memory, disk=asked.disk or self._effective_storage_mb,
-            network=network, allow_lists=lists if network and lists != ((ALL_HOSTS,),) else (),
             env=(*asked.env, *env.items()),
         )
 
@@ -166,21 +171,24 @@ class OmniaEnvironment(BaseEnvironment):
 
     async def _apply_network_policy(self, network_policy: NetworkPolicy) -> None:
         hosts = _hosts_of(network_policy)
-        if not self._container.network and hosts in self._allow_lists:
-            return  # As in Docker, no policy opens a network that the compose file has closed.
-        sandbox = await self._started()
+        await self._started()
+        services = {name for name, each in self._containers.items() if each.allow_lists}
+        # As in Docker, no policy opens a network that the compose file has closed.
+        if self._containers[MAIN_SERVICE].network or hosts not in self._allow_lists:
+            services.add(MAIN_SERVICE)
         with self._faults.watching():  # Unlike a _call, it does not show that the pod still answers.
-            await sandbox.set_hosts(hosts)
+            await together(self._sandboxes[name].set_hosts(hosts) for name in services)
 
-    async def _create(self, force_build: bool) -> tuple[Checked, AsyncSandbox]:
+    async def _create(self, force_build: bool) -> tuple[Checked, list[AsyncSandbox]]:
         metadata = {
             "job": self.trial_paths.trial_dir.parent.name, "task": self.environment_name, "trial": self.session_id,
         }
         try:
             checked = await self._run.checker.check(self._container_for(force_build))
-            self.logger.debug("The sandbox uses %s", checked.describe())
-            self._run.checker.policy.enforce(checked.container.differences)
-            return checked, await self._run.create(self.session_id, checked.container, metadata)
+            self.logger.debug("The sandbox uses %s", "; ".join(each.describe() for each in checked.services))
+            self._run.checker.policy.enforce(checked.differences)
+            containers = [each.container for each in checked.services]
+            return checked, await self._run.create(self.session_id, containers, metadata)
         except BuildFailed as error:
             if _harness.is_fault_of_task(error):
                 raise SandboxBuildFailedError(f"{self.environment_name}: {error}") from error
@@ -193,15 +201,18 @@ class OmniaEnvironment(BaseEnvironment):
 
     async def _start(self, force_build: bool) -> None:
         with self._faults.watching():
-            checked, self._sandbox = await self._create(force_build)
-            start = Start(self._run, checked, self._sandbox, self._in_turn)
-            self._container = await start.prepare()
-            await self._report(*self._container.differences)
-            self._run.checker.policy.enforce(self._container.differences)
+            checked, sandboxes = await self._create(force_build)
+            services = list(zip(checked.services, sandboxes))
+            self._sandboxes = {each.container.name: sandbox for each, sandbox in services}
+            starts = [Start(self._run, each, sandbox, self._in_turn) for each, sandbox in services]
+            for container in await together(start.prepare() for start in starts):
+                self._containers[container.name] = container
+                await self._report(*container.differences)
+                self._run.checker.policy.enforce(container.differences)
         if workdir := self.task_env_config.workdir:
             await self._repeat(lambda sandbox: sandbox.files.make_dir(workdir, user=ROOT))
         async with self._call():
-            await start.start_service(watch=checked.docker_defaults)
+            self._services = await start_all(starts, self._run.start_seconds, watch=checked.docker_defaults)
         await self._upload_environment_dir_after_start()
         result = await self.ensure_dirs(self._mount_targets(writable_only=True))
         if result and result.return_code:
@@ -220,11 +231,13 @@ class OmniaEnvironment(BaseEnvironment):
             if self._starting:
                 self._starting.cancel()
                 await asyncio.gather(self._starting, return_exceptions=True)
-            if self._sandbox and self._last_call_was_cancelled:
-                await self._probe(self._sandbox)
+            if self._sandboxes and self._last_call_was_cancelled:
+                await self._probe(self._sandboxes[MAIN_SERVICE])
+            for fault in filter(None, await together(each.fault() for each in self._services)):
+                self._faults.record(fault)
         finally:
-            sandbox = self._sandbox
-            self._sandbox = None
+            sandbox = self._sandboxes.get(MAIN_SERVICE)
+            self._sandboxes = {}
             if sandbox:
                 await self._run.end(sandbox)
         self._faults.report()
@@ -238,18 +251,18 @@ class OmniaEnvironment(BaseEnvironment):
         except asyncio.TimeoutError:
             self._faults.record(Interrupted(f"it has not answered for {PROBE_SECONDS} seconds", "Interrupted"))
 
-    async def _started(self) -> AsyncSandbox:
+    async def _started(self, service: str = MAIN_SERVICE) -> AsyncSandbox:
         starting = self._starting
         if starting and starting is not asyncio.current_task() and not starting.cancelling():
             await starting
-        if self._sandbox is None:
-            raise RuntimeError(f"the sandbox of {self.session_id} is not running")
-        return self._sandbox
+        if service not in self._sandboxes:
+            raise RuntimeError(f"the service {service} of {self.session_id} is not running")
+        return self._sandboxes[service]
 
     @asynccontextmanager
-    async def _call(self) -> AsyncIterator[AsyncSandbox]:
+    async def _call(self, service: str = MAIN_SERVICE) -> AsyncIterator[AsyncSandbox]:
         self._faults.check()
-        sandbox = await self._started()
+        sandbox = await self._started(service)
         self._last_call_was_cancelled = False
         try:
             with self._faults.watching():
@@ -258,9 +271,9 @@ class OmniaEnvironment(BaseEnvironment):
             self._last_call_was_cancelled = True
             raise
 
-    async def _repeat(self, action: Callable[[AsyncSandbox], Awaitable[T]]) -> T:
+    async def _repeat(self, action: Callable[[AsyncSandbox], Awaitable[T]], service: str = MAIN_SERVICE) -> T:
         """Makes a call that is safe to repeat, so that the end of a gateway does not cost the trial."""
-        async with self._call() as sandbox:
+        async with self._call(service) as sandbox:
             return await self._in_turn(lambda: action(sandbox), repeatable=True)
 
     async def _in_turn(self, action: Callable[[], Awaitable[T]], *, repeatable: bool = False) -> T:
@@ -274,14 +287,35 @@ class OmniaEnvironment(BaseEnvironment):
 
         As in Docker, stdout has both streams, a timeout is a RuntimeError, and a cancelled command runs on.
         """
-        user = self._resolve_user(user)
-        async with self._call() as sandbox:
-            container = self._container
+        cwd = cwd or self.task_env_config.workdir
+        return await self._exec(MAIN_SERVICE, command, cwd, self._merge_env(env), timeout_sec, self._resolve_user(user))
+
+    async def service_exec(
+        self, command: str, *, service: str | None = None, cwd: str | None = None, env: dict[str, str] | None = None,
+        timeout_sec: int | None = None, user: str | int | None = None,
+    ) -> ExecResult:
+        """As in Docker, another service runs it with sh, and without the task's folder, variables and user."""
+        if service is None or service == MAIN_SERVICE:
+            return await self.exec(command, cwd, env, timeout_sec, user)
+        return await self._exec(service, command, cwd, env, timeout_sec, user)
+
+    async def stop_service(self, service: str) -> None:
+        """Kills the service's processes. Its sandbox stays, because the group would end with it."""
+        result = await self._exec(service, "kill -9 -1; exit 0", "/", None, None, ROOT)
+        if result.return_code:  # Harbor would only log this, and then trust evidence that the agent can still change.
+            self._faults.record(SandboxError(f"could not stop {service}: {result.stdout}", "ServiceFailed"))
+
+    async def _exec(
+        self, service: str, command: str, cwd: str | None, env: dict[str, str] | None, timeout_sec: int | None,
+        user: str | int | None,
+    ) -> ExecResult:
+        async with self._call(service) as sandbox:
+            container = self._containers[service]
             result = await self._in_turn(lambda: _harbor_commands.run(
-                sandbox, command, cwd=cwd or self.task_env_config.workdir or container.working_dir,
-                envs={**dict(container.env), **(self._merge_env(env) or {})}, timeout=timeout_sec,
-                user=container.user if user is None else str(user), on_output=self._output_callback(),
-                ulimits=container.ulimits,
+                sandbox, command, cwd=cwd or container.working_dir, envs={**dict(container.env), **(env or {})},
+                timeout=timeout_sec, user=container.user if user is None else str(user),
+                on_output=self._output_callback(), ulimits=container.ulimits,
+                shell="bash" if service == MAIN_SERVICE else "sh",
             ))
             if result.out_of_memory and container.memory is None:
                 message = "a command was killed at the class's memory limit, which the task has not asked for"
@@ -305,15 +339,25 @@ class OmniaEnvironment(BaseEnvironment):
                 raise RuntimeError(f"could not set the modes of the folders in {target_dir}: {result.stdout}")
 
     async def download_file(self, source_path: str, target_path: Path | str) -> None:
-        if Path(target_path).is_dir():
-            target_path = Path(target_path, posixpath.basename(source_path))
-        await self._download(source_path, target_path)
+        await self.service_download_file(source_path, target_path)
 
     async def download_dir(self, source_dir: str, target_dir: Path | str) -> None:
-        await self._download(source_dir, target_dir)
+        await self.service_download_dir(source_dir, target_dir)
 
-    async def _download(self, source: str, target: Path | str) -> None:
-        if skipped := await self._repeat(lambda sandbox: sandbox.files.download(source, target, user=ROOT)):
+    async def service_download_file(
+        self, source_path: str, target_path: Path | str, *, service: str | None = None,
+    ) -> None:
+        if Path(target_path).is_dir():
+            target_path = Path(target_path, posixpath.basename(source_path))
+        await self._download(source_path, target_path, service or MAIN_SERVICE)
+
+    async def service_download_dir(
+        self, source_dir: str, target_dir: Path | str, *, service: str | None = None,
+    ) -> None:
+        await self._download(source_dir, target_dir, service or MAIN_SERVICE)
+
+    async def _download(self, source: str, target: Path | str, service: str) -> None:
+        if skipped := await self._repeat(lambda sandbox: sandbox.files.download(source, target, user=ROOT), service):
             self.logger.warning("Did not download %d entries of %s, such as %r", len(skipped), source, skipped[0])
 
 

@@ -1,7 +1,6 @@
 """The sandbox provider "omnia" for Inspect AI: inspect eval task.py --sandbox omnia.
 
-Inspect finds it by the package's entry point. A task's configuration is a compose file with one service, a
-Dockerfile, or an OmniaConfig.
+Inspect finds it by the package's entry point. A task's configuration is a compose file, a Dockerfile or an OmniaConfig.
 """
 
 from __future__ import annotations
@@ -25,8 +24,10 @@ from ._errors import SandboxError
 from ._harness_container import Container
 from ._harness_differences import some
 from ._harness_report import CheckedRun, print_section
+from ._harness_services import Service, start_all
 from ._inspect_calls import Calls
 from ._inspect_config import Build, Healthcheck, OmniaConfig
+from ._wait import together
 
 __all__ = ["Build", "Healthcheck", "OmniaConfig", "OmniaSandboxEnvironment"]
 
@@ -49,12 +50,13 @@ _initialised: set[str] = set()
 
 @sandboxenv(name="omnia")
 class OmniaSandboxEnvironment(SandboxEnvironment):
-    """One sample's sandbox. A fault, such as a lost pod, raises a SandboxError, which fails the sample."""
+    """One service of a sample. A fault, such as a lost pod, raises a SandboxError, which fails the sample."""
 
-    def __init__(self, run: _harness.Run, calls: Calls) -> None:
+    def __init__(self, run: _harness.Run, calls: Calls, service: Service | None = None) -> None:
         super().__init__()
         self._run = run
         self._calls = calls
+        self._service = service
 
     @property
     def sandbox(self) -> AsyncSandbox:
@@ -108,36 +110,43 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
     ) -> dict[str, SandboxEnvironment]:
         run = _run_for(config)
         checked = await run.checker.check(_inspect_task.container_of(config, metadata))
-        run.checker.policy.enforce(checked.container.differences)
+        run.checker.policy.enforce(checked.differences)
         sample = str(metadata.get("__sample_id__", ""))
         labels = {"task": task_name, "sample": sample, OWNER_KEY: _owner()}
-        sandbox = await run.create(f"sample {sample} of {task_name}", checked.container, labels)
-        calls = Calls(run, checked, sandbox)
+        containers = [each.container for each in checked.services]
+        sandboxes = await run.create(f"sample {sample} of {task_name}", containers, labels)
+        calls = [Calls(run, service, sandbox) for service, sandbox in zip(checked.services, sandboxes)]
         try:
-            await calls.prepare()
+            services = await start_all(await together(each.prepare() for each in calls), run.start_seconds)
         except BaseException:
-            await run.end(sandbox)
+            await run.end(sandboxes[0])
             raise
-        environment = cls(run, calls)
-        _remaining.add(environment)
-        return {checked.container.name: environment}
+        environments = {  # As in Docker, a service that has done its work is left out.
+            container.name: cls(run, each, service) for container, each, service in zip(containers, calls, services)
+            if container is checked.container or not service.has_ended
+        }
+        _remaining.update(environments.values())
+        return dict(environments)
 
     @classmethod
     async def sample_cleanup(
         cls, task_name: str, config: SandboxEnvironmentConfigType | None, environments: dict[str, SandboxEnvironment],
         interrupted: bool,
     ) -> None:
-        [environment] = (each.as_type(cls) for each in environments.values())
-        _remaining.discard(environment)
+        services = [each.as_type(cls) for each in environments.values()]
+        _remaining.difference_update(services)
         try:
-            if not interrupted:
-                await environment._calls.check_cancelled_call()
+            faults = [] if interrupted else await together(each._fault() for each in services)
         finally:
-            await environment._run.end(environment.sandbox)
+            await services[0]._run.end(services[0].sandbox)
         # A tool, solver or scorer may have caught the fault, as Inspect's MCP client does. Its score must not count.
-        if environment._calls.fault and not interrupted:
+        if fault := next(filter(None, faults), None):
             _void_scores()
-            raise environment._calls.fault
+            raise fault
+
+    async def _fault(self) -> SandboxError | None:
+        await self._calls.check_cancelled_call()
+        return self._calls.fault or (await self._service.fault() if self._service else None)
 
     @classmethod
     async def task_cleanup(cls, task_name: str, config: SandboxEnvironmentConfigType | None, cleanup: bool) -> None:
@@ -217,7 +226,7 @@ async def _check_samples(run: CheckedRun, config: SandboxEnvironmentConfigType |
 async def _enforce(run: CheckedRun, containers: set[Container]) -> None:
     if run.checker.policy.strict:
         checked = [await run.checker.check(each) for each in containers]
-        run.checker.policy.enforce(difference for each in checked for difference in each.container.differences)
+        run.checker.policy.enforce(difference for each in checked for difference in each.differences)
 
 
 def _forget_checks() -> None:

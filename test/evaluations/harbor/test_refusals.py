@@ -30,7 +30,7 @@ def test_the_plugin_names_every_unsupported_task_before_any_trial_runs(start_job
         (tasks / "steps/steps" / step).mkdir(parents=True)
         (tasks / "steps/steps" / step / "instruction.md").write_text("Do nothing.")
     expected = {
-        "database": "several services (main, postgres)", "privileged": "never privileged",
+        "database": "does not permit groups", "privileged": "never privileged",
         "capable": "cap_add is not supported", "malformed": "not valid YAML",
         "training": "GPUs", "listed": "allows example.com", "switching": "allows late.example.com", "range": "CIDR",
         "staged": "build.ssh is not supported", "windows": "the operating system windows",

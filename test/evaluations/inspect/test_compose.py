@@ -67,6 +67,8 @@ def test_a_whole_file(monkeypatch: pytest.MonkeyPatch) -> None:
     (service("networks: [a]", "networks: {a: {internal: true}}"), "network", False),
     (service("", "networks: {default: {internal: true}}"), "network", False),
     (service("networks: {a: , b: }", "networks: {a: {internal: true}, b: }"), "network", True),
+    (service("networks: {a: {aliases: [web]}}"), "hosts", (("web", "127.0.0.1"),)),
+    (service("", "  db: {image: db, x-default: true}"), "name", "db"),
     (service("cpus: 2"), "cpu", 2),
     (service("cpus: 0"), "cpu", None),
     (service("mem_limit: 2g, memswap_limit: 2g"), "memory", "2048Mi"),
@@ -98,11 +100,25 @@ def test_variables(text: str, expected: str) -> None:
 
 
 @pytest.mark.parametrize(("text", "named"), [
-    (service("", "  db: {image: db}"), "several services (default, db)"),
+    (service("volumes: ['v:/a']", "  db: {image: db, volumes: ['v:/b']}"), "volume v is shared by default:/a, db:/b"),
+    (service("", "  db: {image: db, privileged: true}"), "service db: privileged is not supported"),
+    (service("depends_on: [db]", "  db: {image: db, depends_on: [default]}"), "depends_on has a cycle"),
+    (service("depends_on: [db]"), "depends on db, which is not defined"),
+    (service("depends_on: {db: {condition: ready}}"), "depends_on.db.condition is 'ready'"),
+    (service("", "".join(f"  s{n}: {{image: a}}\n" for n in range(16))), "17 services"),
+    ("services: {a: {image: a}, b: {image: b}}", "no service named default"),
+    (service("volumes: ['.:/app']"), "the writable mount of . is not supported"),
+    (service("volumes: ['/etc:/app:ro']"), "the mount of /etc is not supported"),
+    (service("volumes: ['./absent:/app:ro']"), "needs a file or a folder"),
+    (service("volumes: ['.:/a/..:ro']"), "give an absolute path below /"),
+    (service("volumes: [{type: tmpfs, target: /a}]"), "tmpfs is not supported"),
+    (service("volumes: ['v:/a:nocopy']"), "nocopy is not supported"),
+    (service("volumes: ['v:/a']", "volumes: {v: {external: true}}"), "volume v is external"),
+    (service("", "include: [compose.yaml]"), "includes itself"),
     (service("gpus: all"), "gpus is not supported (a sandbox has no GPUs)"),
     (service("runtime: nvidia"), "runtime is not supported"),
     (service("deploy: {resources: {reservations: {devices: [{capabilities: [gpu]}]}}}"), "devices is not supported"),
-    (service("privileged: true, volumes: ['.:/app']"), "(a sandbox is never privileged); volumes is not"),
+    (service("privileged: true, volumes_from: [a]"), "(a sandbox is never privileged); volumes_from is not"),
     ("services: {default: {build: .}}", "Dockerfile does not exist"),
     ("services: {default: {build: {ssh: [default]}}}", "build.ssh is not supported"),
     ("services: {default: {init: true}}", "image is missing"),
@@ -117,10 +133,10 @@ def test_variables(text: str, expected: str) -> None:
     (service("ulimits: {nice: 1}"), "ulimits.nice is not supported"),
     (service("environment: {A: [1]}"), "environment has a list"),
     (service("network_mode: host"), "network_mode host is not supported"),
-    (service("networks: {a: {aliases: [web]}}"), "networks.a.aliases is not supported"),
+    (service("networks: {a: {ipv4_address: 10.0.0.2}}"), "networks.a.ipv4_address is not supported"),
     (service("networks: [a]", "networks: {a: {external: true}}"), "external network a"),
     (service("platform: windows/amd64"), "platform windows/amd64"),
-    (service("", "include: [other.yaml]"), "include is not supported"),
+    (service("", "include: [other.yaml]"), "other.yaml does not exist"),
     (service("mem_limit: much"), "the memory limit is 'much'"),
     (service("cpus: -1"), "cpus is '-1'"),
     (service("working_dir: app"), "working_dir"),
@@ -166,7 +182,7 @@ def test_a_configuration_survives_the_log() -> None:
 
 
 @pytest.mark.parametrize(("files", "named"), [
-    ({"compose.yaml": service("", "  db: {image: db}")}, "several services"),
+    ({"compose.yaml": service("volumes: ['v:/a']", "  db: {image: db, volumes: ['v:/a']}")}, "volume v is shared"),
     ({"compose.yaml": service("privileged: '${SAMPLE_METADATA_PRIVILEGED}'")}, "privileged is not supported"),
 ])
 def test_an_evaluation_is_refused_before_any_sample_runs(files: dict[str, str], named: str) -> None:

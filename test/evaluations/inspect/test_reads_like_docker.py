@@ -5,16 +5,23 @@ import os
 import re
 import shutil
 import subprocess
+from collections import Counter
 from pathlib import Path
 
 import pytest
-from omnia_sandboxes import BuildFailed, _harness_compose
+from inspect_ai._util.error import PrerequisiteError
+from omnia_sandboxes import BuildFailed, SandboxError, _harness_compose
 from omnia_sandboxes._harness import Run
+from omnia_sandboxes._harness_check import Checker
+from omnia_sandboxes._harness_compose_file import File
 from omnia_sandboxes._harness_container import Recipe
+from omnia_sandboxes._harness_registry import Registries, Unreadable
+from omnia_sandboxes._inspect_task import container_of
 from omnia_sandboxes._settings import amount
 
 PACKAGE = Path(os.environ["TEST_EVALUATIONS"], "inspect_evals")
-VARIABLES = {"PATH": os.environ["PATH"], "SET": "a b"}
+VARIABLES = {"PATH": os.environ["PATH"], "SET": "a b", "TEST_IMAGES": "example.com"}
+SHOP = Path(__file__).parent.parent / "shop/docker-compose.yaml"
 
 # The package uses few of the forms that Compose allows.
 OWN_SERVICES = [
@@ -26,6 +33,7 @@ OWN_SERVICES = [
     "environment: {A: 1.0, B: 1234567.0, C: 0.00001, D: 09, E: +1, F: 1.2.3, G: 1:30, H: 0.123456789}",
     "healthcheck: {test: curl localhost, interval: 1m30s, timeout: 500ms, retries: 2}",
     "build: {context: ., target: test, args: [SET, UNSET, A=1]}",
+    "volumes: [/anonymous/, '.:/a:ro,z', {type: bind, source: compose.yaml, target: /b, read_only: true}]",
 ]
 
 
@@ -36,13 +44,23 @@ def compose_config(file):
 
 
 def theirs(config):
-    [(name, service)] = config["services"].items()
+    return {name: their_service(config, name) for name in config["services"]}
+
+
+def their_service(config, name):
+    service, alone = config["services"][name], len(config["services"]) == 1
+    names = {name, service.get("hostname", name), service.get("container_name", name)} - {"localhost"}
+    networks = {key: names.union((on or {}).get("aliases", [])) for key, on in service.get("networks", {}).items()}
+    volumes = service.get("volumes", [])
     limits = service.get("deploy", {}).get("resources", {}).get("limits", {})
     build = service.get("build")
-    hosts = [tuple(entry.split("=")) for entry in service.get("extra_hosts", [])]
+    hosts = [tuple(entry.split("=")) for entry in service.get("extra_hosts", []) if "=host-gateway" not in entry]
     ulimits = service.get("ulimits", {})
     return {
         "name": name,
+        "networks": {} if alone else networks,
+        "depends_on": {other: how["condition"] for other, how in service.get("depends_on", {}).items()},
+        "volumes": {each["target"]: Path(each["source"]) if each["type"] == "bind" else None for each in volumes},
         **{key: service.get(key) for key in ("image", "user", "working_dir", "entrypoint", "command")},
         "build": build and (build["context"], build["dockerfile"], build.get("args", {}), build.get("target")),
         "cpu": float(service.get("cpus") or limits.get("cpus") or 0),
@@ -50,18 +68,25 @@ def theirs(config):
         "shm": int(service.get("shm_size", 0)),
         "network": any(not config["networks"][each].get("internal") for each in service.get("networks", {})),
         "env": {key: value for key, value in service.get("environment", {}).items() if value is not None},
-        "hosts": sorted(hosts + ([(service["hostname"], "127.0.0.1")] if "hostname" in service else [])),
+        "hosts": sorted(hosts + ([(service["hostname"], "127.0.0.1")] if alone and "hostname" in service else [])),
         "ulimits": {key: (v["soft"], v["hard"]) if isinstance(v, dict) else (v, v) for key, v in ulimits.items()},
         "restart": service.get("restart", "no"),
         "health": service.get("healthcheck", {}).get("test", []),
     }
 
 
-def ours(container):
+def ours(file):
+    main = _harness_compose.read(file, min(file.services))
+    return {each.name: our_service(each) for each in (main, *main.others)}
+
+
+def our_service(container):
     container = _harness_compose.with_values_of_compose(container)
     build = container.build
     return {
         "name": container.name, "image": container.image, "user": container.user, "working_dir": container.working_dir,
+        "networks": {network: set(names) for network, names in container.networks},
+        "depends_on": dict(container.depends_on), "volumes": dict(container.volumes),
         "entrypoint": None if container.entrypoint is None else list(container.entrypoint),
         "command": None if container.cmd is None else list(container.cmd),
         "build": build and (str(build.folder), build.dockerfile, dict(build.args), build.target),
@@ -73,7 +98,7 @@ def ours(container):
 
 
 def load(file):
-    return _harness_compose.File(file.read_text(), file.parent, VARIABLES)
+    return File(file.read_text(), file.parent, VARIABLES)
 
 
 def drop_privileges(service):
@@ -83,32 +108,75 @@ def drop_privileges(service):
     return any([reservations.pop("devices", None), *(service.pop(key, None) for key in keys)])
 
 
-def test_every_compose_file_with_one_service_is_read_as_compose_does(tmp_path):
-    package = shutil.copytree(PACKAGE, tmp_path / "src/inspect_evals")
+@pytest.fixture(scope="module")
+def package(tmp_path_factory):
+    package = shutil.copytree(PACKAGE, tmp_path_factory.mktemp("evals") / "src/inspect_evals")
     (package / "paperbench/images/agent.env").write_text("A=its users write this file\n")
     (package / "gdm_intercode_ctf/Dockerfile").touch()  # Its task writes this one.
-    accepted, privileged, invalid = [], [], []
-    for file in sorted(package.rglob("*.y*ml")):
-        if not re.search(r"(?m)^services:", file.read_text()):
-            continue
+    return package
+
+
+def compose_files(package):
+    files = [file for file in package.rglob("*.y*ml") if not file.name.endswith("values.yaml")]  # Those are Helm's.
+    return sorted(file for file in files if re.search(r"(?m)^services:", file.read_text()))
+
+
+def test_every_compose_file_is_read_as_compose_does(package):
+    same, refused, invalid = [], [], []
+    for file in [SHOP, *compose_files(package)]:
         if not (config := compose_config(file)):
             invalid.append(str(file.relative_to(package)))
-        elif len(config["services"]) == 1:
-            loaded = load(file)
-            if is_privileged := drop_privileges(*loaded.services.values()):
-                with pytest.raises(ValueError, match="is not supported"):
-                    _harness_compose.read(load(file))
-            assert ours(_harness_compose.read(loaded)) == theirs(config), file
-            (privileged if is_privileged else accepted).append(file)
-    print(f"{len(accepted)} are accepted, and {len(privileged)} need a GPU or a privilege. Compose rejects {invalid}")
-    assert len(accepted) >= 45
+            continue
+        loaded = load(file)
+        if [name for name, service in loaded.services.items() if drop_privileges(service)]:
+            with pytest.raises(ValueError, match="is not supported"):
+                ours(load(file))
+        try:
+            assert ours(loaded) == theirs(config), file
+            same.append(file)
+        except ValueError as error:
+            refused.append(f"{file.relative_to(package)}: {error}")
+    print(f"{len(same)} are read alike. We refuse {refused}. Compose rejects {invalid}")
+    assert len(same) >= 135
+
+
+def sandbox_files(package):
+    """Leaves out the files that are only included or started by hand, and the configurations that tasks generate."""
+    parts = ("servers/*/compose.yaml", "shared_services.yaml")
+    files = [file for file in compose_files(package) if not any(map(file.match, parts))]
+    for name in ("gdpval", "scicode", "cyberseceval_2", "vimgolf_challenges", "threecb"):
+        files += [file for file in (package / name).rglob("Dockerfile") if not any(file.parent.glob("*compose.y*ml"))]
+    return files
+
+
+@pytest.mark.anyio
+async def test_most_sandboxes_are_accepted_in_strict_mode(package, monkeypatch):
+    def unread(*_):
+        raise Unreadable("this test asks no registry")
+
+    monkeypatch.setattr(Registries, "read", unread)
+    monkeypatch.setenv("OMNIA_SANDBOX_ACCEPT", "unread-image,host-gateway")
+    checker = Checker(Run("inspect"))
+    assert checker.policy.strict
+    files, accepted, differences = sandbox_files(package), [], Counter()
+    for file in files:
+        try:
+            checked = await checker.check(container_of(str(file), {}))
+            checker.policy.enforce(checked.differences)
+        except (PrerequisiteError, SandboxError) as error:
+            print(f"refused: {file}: {error}".replace(f"{package}/", ""))
+        else:
+            accepted.append(bool(checked.others))
+            differences.update({each.name for each in checked.differences})
+    print(f"{len(accepted)} of {len(files)} are accepted, {sum(accepted)} with several services: {differences}")
+    assert len(accepted) >= 130
 
 
 @pytest.mark.parametrize("keys", OWN_SERVICES)
 def test_other_forms_are_read_as_compose_does(tmp_path, keys):
     file = tmp_path / "compose.yaml"
     file.write_text(f"services:\n  default: {{image: app, {keys}}}")
-    assert ours(_harness_compose.read(load(file))) == theirs(compose_config(file))
+    assert ours(load(file)) == theirs(compose_config(file))
 
 
 @pytest.mark.anyio

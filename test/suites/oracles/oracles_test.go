@@ -12,13 +12,22 @@ import (
 
 // TestEvaluations_Oracles compares our builds with buildah's, and our reading of compose files with Docker Compose's.
 func TestEvaluations_Oracles(t *testing.T) {
-	e := actor.NewEvaluator(t).In(t)
+	e := actor.NewEvaluator(t)
 	inspect, err := e.InstallInspect(t.Context())
 	require.NoError(t, err)
 	compose, evaluations, err := e.InstallOracles(t.Context())
 	e.Needs(err)
-	prepare := evaluation.InitsForEvaluations(e, evaluation.PushesTaskImages(e)) +
-		fmt.Sprintf("export TEST_COMPOSE=%q TEST_EVALUATIONS=%q\n", compose, evaluations)
-	evaluation.RunsPytest(e, "inspect", inspect, prepare, "-rP test_reads_like_docker.py")
-	evaluation.RunsPytest(e, "inspect", inspect, prepare, "test_builds_like_docker.py")
+	t.Run("reads", func(t *testing.T) {
+		e := e.In(t) // its runtime gets only dry runs
+		e.Does("kubectl sandbox init -n $NS --apply --evaluations --internet --images $1",
+			"docker.io,ghcr.io,mcr.microsoft.com,registry.rocket.chat")
+		prepare := fmt.Sprintf("export OMNIA_SANDBOX_STRICT=1 TEST_COMPOSE=%q TEST_EVALUATIONS=%q\n",
+			compose, evaluations)
+		evaluation.RunsPytest(e, "inspect", inspect, prepare, "-rP test_reads_like_docker.py")
+	})
+	t.Run("builds", func(t *testing.T) {
+		e := e.In(t)
+		prepare := evaluation.InitsForEvaluations(e, evaluation.PushesTaskImages(e))
+		evaluation.RunsPytest(e, "inspect", inspect, prepare, "test_builds_like_docker.py")
+	})
 }

@@ -52,6 +52,8 @@ func AppImage(e actor.Evaluator) v1.Image {
 	return e.WithNewID(archives[1])
 }
 
+const usualPath = "PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
 type imageFile struct {
 	name, text string
 	mode       int64
@@ -86,8 +88,7 @@ func extend(e actor.Evaluator, base v1.Image, config v1.Config, files []imageFil
 // PushesTaskImages returns the beginning of their names, which the tests of scores get as TEST_IMAGES.
 func PushesTaskImages(e actor.Evaluator) string {
 	require.NoError(e.T, e.LoadBusyboxImage(e.T.Context()))
-	path := "PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-	plain := v1.Config{Env: []string{path}, Cmd: []string{"sh"}}
+	plain := v1.Config{Env: []string{usualPath}, Cmd: []string{"sh"}}
 	small := extend(e, e.WithNewID(e.BusyboxArchive()), plain, []imageFile{
 		{name: "bin/", mode: 0o755}, {name: "etc/", mode: 0o755}, {name: "home/", mode: 0o755},
 		{name: "root/", mode: 0o700}, {name: "tmp/", mode: 0o1777},
@@ -96,7 +97,7 @@ func PushesTaskImages(e actor.Evaluator) string {
 		{name: "of-nobody", mode: 0o444, owner: 65534},
 	})
 	service := v1.Config{
-		Env: []string{path, "SITE=shop"}, User: "www-data", WorkingDir: "/tmp", Cmd: []string{"sleep", "600"},
+		Env: []string{usualPath, "SITE=shop"}, User: "www-data", WorkingDir: "/tmp", Cmd: []string{"sleep", "600"},
 		Entrypoint:  []string{"sh", "-c", `sleep 2; echo $(id -un) "$@" >/tmp/entered; exec "$@"`, "-"},
 		Healthcheck: &v1.HealthConfig{Test: []string{"CMD-SHELL", "test -s /tmp/entered"}, Interval: time.Second},
 	}
