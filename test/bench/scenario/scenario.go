@@ -64,6 +64,8 @@ func All() []Scenario {
 		{ID: "images", About: "short tasks in reused pods that change their image, beside one image and a cold start",
 			own: true, realNode: true, full: true,
 			play: whenInstalled(part{[]string{"--gateway-only"}, installed.tasksInImages})},
+		{ID: "groups", About: "the start of a group of three, beside three unrelated sandboxes",
+			own: true, realNode: true, full: true, play: whenInstalled(part{play: installed.groups})},
 		{ID: "fullroot", About: "a first command in a requested image, and a command as another user, on the default installation",
 			own: true, realNode: true, full: true,
 			play: whenInstalled(part{imageFlags, installed.requestedImages}, part{play: installed.otherUser})},
