@@ -56,7 +56,7 @@ class Case(unittest.TestCase):
         threading.Thread(target=self.server.serve_forever, args=(0.01,), daemon=True).start()
         self.addCleanup(self.server.server_close)
         self.addCleanup(self.server.shutdown)
-        for module in ("_snapshots", "_fork"):
+        for module in ("_snapshots", "_acquire"):
             patch = mock.patch(f"omnia_sandboxes.{module}.IN_FLIGHT_SECONDS", 0)
             patch.start()
             self.addCleanup(patch.stop)
