@@ -101,7 +101,7 @@ test-cluster:
 # test-oldest-kubernetes has its own recipe, because it brings its own cluster.
 FOLDER_SUITES := $(patsubst test/suites/%/,test-%,$(sort $(dir $(wildcard test/suites/*/*_test.go))))
 .PHONY: $(FOLDER_SUITES)
-$(filter-out test-oldest-kubernetes,$(FOLDER_SUITES)): test-%: test-cluster
+$(filter-out test-oldest-kubernetes test-services,$(FOLDER_SUITES)): test-%: test-cluster
 	$(SUITE) ./test/suites/$* $(SUITE_ARGS)
 
 test-approval test-full-root test-groups test-hosts test-images test-reuse test-smoke test-snapshots test-templates: SUITE_ARGS := -parallel=4
@@ -187,7 +187,6 @@ test-coding-agent: ## Work in a Debian sandbox through the gateway, with other p
 test-full-root: ## Install Debian's packages as full root, and choose a sandbox's image, size and network
 test-hosts: ## Give sandboxes lists of hosts, and replace them during downloads and restarts of the proxy
 test-groups: ## Create groups of real sandboxes, and replace their members' pods
-test-services: ## Run tasks with several services in Inspect AI and Harbor, also while the leader is killed
 test-snapshots: ## Take snapshots of real sandboxes, restore them, and fork a running PostgreSQL
 test-templates: ## Build Dockerfiles in real sandboxes, also while the server and the gateway are killed
 test-reuse: ## Hand real pods from one claim to the next, and look for what the earlier one has left
@@ -227,9 +226,9 @@ test-nodes: test-prepare ## Test the installed server on a side cluster with two
 	go run ./hack/cluster build --dns
 	go run ./hack/cluster aside nodes --second-node --dns -- $(SUITE) -parallel=4 -run='$(ONLY)' ./test/nodes
 
-# test-services downloads what the side cluster needs.
-.PHONY: test-services-nodes
-test-services-nodes: test-services ## Run test-services, and then its main task on a side cluster with two real nodes
+# The first run downloads what the second needs, which repeats the main task on a side cluster with two real nodes.
+test-services: test-cluster ## Run tasks with several services in Inspect AI and Harbor, also while the leader is killed
+	$(SUITE) ./test/suites/services $(SUITE_ARGS)
 	go run ./hack/cluster aside services --second-node -- $(SUITE) ./test/suites/services
 
 .PHONY: test-chaos

@@ -36,7 +36,7 @@ jobs:
           - test-full-root
           - test-groups
           - test-hosts
-          - test-services-nodes
+          - test-services
           - test-gvisor
           - test-ha
           - test-harbor
