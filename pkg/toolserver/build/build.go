@@ -107,6 +107,9 @@ func (b *Builder) run(steps *steps) {
 	for _, received := range b.uploads {
 		received.Close()
 	}
+	if b.serving.Err() != nil {
+		return // A killed step is not the recipe's fault. The server will report the loss of the sandbox.
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.state.Ended = true

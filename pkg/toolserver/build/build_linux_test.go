@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io/fs"
@@ -60,9 +61,13 @@ func (s sandbox) report(query string) (state snapshotapi.BuildState) {
 	return state
 }
 
-func (s sandbox) build(steps ...snapshotapi.Step) snapshotapi.BuildState {
+func (s sandbox) start(steps ...snapshotapi.Step) {
 	body, _ := json.Marshal(snapshotapi.Recipe{Steps: steps})
 	s.Start(httptest.NewRecorder(), httptest.NewRequest(http.MethodPut, "/", bytes.NewReader(body)))
+}
+
+func (s sandbox) build(steps ...snapshotapi.Step) snapshotapi.BuildState {
+	s.start(steps...)
 	<-s.ended
 	return s.report("")
 }
@@ -125,6 +130,21 @@ func TestBuild_AFailureNamesItsStep_AndNothingFollowsIt(t *testing.T) {
 		assert.Empty(t, s.files())
 		assert.Empty(t, s.template.Encoded())
 	}
+}
+
+func TestBuild_KilledByAShutdown_HasNoResult(t *testing.T) {
+	s := newSandbox(t)
+	serving, shutDown := context.WithCancel(t.Context())
+	s.Builder = New(serving, s.template)
+	s.start(shellStep("sleep 600"))
+
+	shutDown()
+
+	<-s.ended
+	state := s.report("")
+	assert.True(t, state.Started)
+	assert.False(t, state.Ended)
+	assert.Empty(t, state.Failure)
 }
 
 func TestBuild_EnvLasts_AndArgDoesNot(t *testing.T) {
