@@ -65,4 +65,5 @@ jobs:
           - test-upgrade-format-2
           - test-upgrade-format-3
           - test-upgrade-format-4
+          - test-upgrade-format-5
           - test-webapps

@@ -31,7 +31,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
-var recordAs = flag.String("record", "", "have this tree's server write a new fixture of this name, such as format-5")
+var recordAs = flag.String("record", "", "have this tree's server write a new fixture of this name, such as format-6")
 
 // endedProject is the project of a claim that has ended.
 const endedProject = "projects/ended"
@@ -56,6 +56,9 @@ func TestRecord(t *testing.T) {
 	w.endClaims()
 	w.createSnapshots(kept.Key)
 	w.createProposal()
+	w.createReusedPod()
+	w.createGroup()
+	w.createListOfHosts()
 	w.signIn()
 	w.runAgentSession()
 
@@ -96,6 +99,9 @@ func (w *world) createSandboxes() {
 		SandboxOf("disk", v1alpha1.SandboxClassKind, "disk").
 		SandboxOf("tools", v1alpha1.SandboxClassKind, "tools").
 		SandboxOf("warm", v1alpha1.SandboxClassKind, "warm").
+		SandboxOf(reused, v1alpha1.SandboxClassKind, reused).
+		SandboxOf(grouped, v1alpha1.SandboxClassKind, grouped).MaxInstances(2).
+		SandboxOf(listed, v1alpha1.SandboxClassKind, listed).Binds(listed).
 		SandboxOf("browser", v1alpha1.SandboxClassKind, "browser").Binds("site")
 	runtime := framework.MakeRuntime(runtimeName, namespace).ToolRegistry("tools").
 		IdleTimeout(time.Hour).ReleaseGrace(time.Hour).MaxConcurrent(20)
@@ -114,6 +120,8 @@ func (w *world) createUnusedObjects() {
 	class.Spec.UserNamespace = v1alpha1.UserNamespaceAlways
 	class.Spec.WorkingDir = "/testbed"
 	class.Spec.ToolServer = &v1alpha1.ToolServer{Shell: "bash", MaxOutputBytes: 32768, DefaultTimeoutSeconds: 50}
+	class.Spec.ToolServer.RemoveStaleLocks = true
+	class.Spec.Hostname = "sandbox"
 	class.Spec.PriorityClassName = "batch"
 	class.Spec.PodLabels = map[string]string{podKey: "label"}
 	class.Spec.PodAnnotations = map[string]string{podKey: "annotation"}

@@ -2,6 +2,7 @@ package formats
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
@@ -30,6 +31,15 @@ const (
 	diskSession = "disk"
 )
 
+// stagedDockerfile builds the template from format 5 on. That of format 4 has the same content, from a single stage.
+const stagedDockerfile = `FROM %[1]s AS first
+COPY file /tmp/staged
+FROM %[1]s
+WORKDIR /tmp/app
+COPY --from=first /tmp/staged file
+ENV KIND=built
+`
+
 // createSnapshots leaves a snapshot, a suspended disk, and a template with its build and its upload.
 func (w *world) createSnapshots(key string) {
 	t, ctx, gateway := w.t, w.t.Context(), w.gateway()
@@ -53,7 +63,7 @@ func (w *world) createSnapshots(key string) {
 	build := v1alpha1.BuildStartSpec{
 		AgentRuntime: runtimeName, Names: []string{"template"}, Recipe: &v1alpha1.BuildRecipe{Sandbox: "disk"},
 		Dockerfile: &v1alpha1.Dockerfile{
-			Text: "FROM " + framework.SandboxImage + "\nWORKDIR /tmp/app\nCOPY file .\nENV KIND=built\n",
+			Text: fmt.Sprintf(stagedDockerfile, framework.SandboxImage),
 		},
 	}
 	require.NoError(t, w.caller().UploadContext(ctx, &build, sandboxclient.BuildContext{Folder: folder}))

@@ -50,6 +50,16 @@ var uses = map[string]map[string]func(restored){
 		"a snapshot, a template and a suspended disk are restored": restored.restoresArchives,
 		"a pending proposal is approved by its recorded digest":    restored.approvesProposal,
 	},
+	"format-5": {
+		"claims, files, versions and sessions are usable":        restored.usesWorkspacesAndSessions,
+		"the key and its token work, and variables arrive":       restored.usesKeyAndVariables,
+		"a suspended claim resumes with its files and variables": restored.resumesSuspendedClaim,
+		"a snapshot, a staged template and a disk are restored":  restored.restoresArchives,
+		"a pending proposal is approved by its recorded digest":  restored.approvesProposal,
+		"the claim of a reused pod gets a new pod":               restored.usesReusedPod,
+		"the members of a group find each other's new pods":      restored.usesGroup,
+		"a replaced list of hosts is still in force":             restored.keepsListOfHosts,
+	},
 }
 
 // All fixtures share one server, because its start takes longer than their use.

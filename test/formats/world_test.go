@@ -56,7 +56,8 @@ func newServer(t *testing.T, namespaces ...string) *world {
 	_, err := w.Kubectl(t.Context(), append([]string{"delete", "--ignore-not-found", "namespaces"}, namespaces...)...)
 	require.NoError(t, err)
 	for _, namespace := range namespaces {
-		w.CreateUntilEnd(t, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}})
+		labels := map[string]string{v1alpha1.LabelFullRoot: v1alpha1.FullRootAllowed}
+		w.CreateUntilEnd(t, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace, Labels: labels}})
 		w.ServiceAccount(t, namespace, "default")
 		w.Create(t, framework.AllowSessions(namespace))
 	}

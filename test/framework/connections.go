@@ -131,3 +131,8 @@ func Said(answer *http.Response, err error) string {
 	}
 	return fmt.Sprintf("%d %s", answer.StatusCode, bytes.TrimSpace(body))
 }
+
+// ProxyGet returns a busybox script that prints the egress proxy's whole answer for a host. wget hides that of an error.
+func ProxyGet(host string) string {
+	return `proxy=${http_proxy#http://}; printf 'GET http://` + host + `/ HTTP/1.0\r\n\r\n' | nc ${proxy%:*} ${proxy##*:}`
+}

@@ -1,0 +1,96 @@
+package upgradeformat5
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/altairalabs/omnia-sandboxes/test/framework"
+	"github.com/altairalabs/omnia-sandboxes/test/suites/internal/actor"
+	"github.com/altairalabs/omnia-sandboxes/test/suites/internal/upgrade"
+)
+
+// format5 is the commit of the release that stores this format.
+const format5 = "8befc828"
+
+func TestUpgrade_FromFormat5_ReusedPodsGroupsAndListsOfHostsAreKept_AlsoOnTheWayBack(t *testing.T) {
+	p := upgrade.InstallsEarlier(t, format5)
+	leavesAll := func() []func() {
+		return []func(){leavesReusedPod(p.In(t)), leavesGroup(p.In(t)), leavesListOfHosts(p.In(t))}
+	}
+	checks := leavesAll()
+
+	upgrade.UpgradesEverySort(p)
+	p.Does("tar -xzf v0.0.2/kubectl-sandbox_linux_$ARCH.tar.gz")
+	for _, check := range checks {
+		check()
+	}
+
+	checks = leavesAll()
+	upgrade.RollsOutRelease(p, "v0.0.1")
+	p.Does("tar -xzf v0.0.1/kubectl-sandbox_linux_$ARCH.tar.gz")
+	p.Sees("Server Version: v0.0.1", "kubectl sandbox version")
+	for _, check := range checks {
+		check()
+	}
+}
+
+// acquires returns the claim of an instance, without waiting for it.
+func acquires(p actor.Person, session, instance, settings string) string {
+	body := fmt.Sprintf(`{"spec": {"agentRuntime": "my-agent", "sessionID": %q, "handle": "shell/%s", `+
+		`"waitSeconds": 0, "settings": {%s}}}`, session, instance, settings)
+	return p.Does(`echo "$1" | kubectl create --raw `+actor.ClaimsPath+`/-/acquire -f - |
+		grep -o 'my-agent-sbx-[a-z0-9]*' | head -1`, body)
+}
+
+const awaitClaims = "kubectl wait -n $NS sbclaim --all --for=condition=Ready --timeout=3m"
+
+// leavesReusedPod leaves the second claim of a pod. check uses that claim, and hands its pod to a third.
+func leavesReusedPod(p actor.Person) (check func()) {
+	p.Does("kubectl sandbox init -n $NS --reuse --image $1 --apply", framework.BusyboxImage)
+	handsOver := func(session, reuses string) {
+		p.Does("kubectl delete sbclaim -n $NS --all")
+		p.Sees("Ready "+reuses, "kubectl get sbx -n $NS -o 'jsonpath={..status.phase} {..spec.reuses}'")
+		assert.Contains(p.T, p.WithToken().RunsInSession(session, "ls file; echo "+session+" >file"), "No such file")
+		assert.Equal(p.T, reuses, p.Does("kubectl get sbclaim -n $NS -o jsonpath={..status.reuses}"))
+	}
+	p.WithToken().RunsInSession("first", "echo first >file")
+	handsOver("second", "1")
+	return func() {
+		assert.Contains(p.T, p.WithToken().RunsInSession("second", "cat file"), `"stdout":"second\n"`)
+		handsOver("third", "2")
+	}
+}
+
+// leavesGroup leaves a member that serves a file. check fetches that file from the other member, and ends the group.
+func leavesGroup(p actor.Person) (check func()) {
+	p.Does(`kubectl label --overwrite namespace $NS \
+		sandbox.omnia/full-root=allowed pod-security.kubernetes.io/enforce=baseline`)
+	p.Does("kubectl sandbox init -n $NS --groups --image $1 --apply", framework.BusyboxImage)
+	const group = `"group": {"members": [{"name": "default", "networks": [{"name": "back"}]},
+		{"name": "web", "networks": [{"name": "back"}]}]}`
+	acquires(p, "group", "default", group)
+	web := acquires(p, "group", "web", group)
+	p.Does(awaitClaims)
+	p.RunsIn(web, "mkdir /srv-files; echo served >/srv-files/index.html; httpd -p 8000 -h /srv-files")
+	return func() {
+		assert.Contains(p.T, p.WithToken().RunsInSession("group", "wget -qO- http://web:8000"), `"stdout":"served\n"`)
+		p.Does("kubectl delete sbclaim -n $NS $1", web)
+		p.Sees("No resources found", "kubectl get sbclaim -n $NS")
+	}
+}
+
+// leavesListOfHosts leaves a claim that reaches one of its two hosts. check finds that list in force, and replaces it.
+func leavesListOfHosts(p actor.Person) (check func()) {
+	p.Does("kubectl sandbox init -n $NS --allow a.example.com --allow b.example.com --image $1 --apply",
+		framework.BusyboxImage)
+	claim := acquires(p, "listed", "default", `"hosts": {"allow": ["a.example.com"]}`)
+	p.Does(awaitClaims)
+	return func() {
+		const asks = `kubectl sandbox shell -n $NS $1 -- sh -c "$2"`
+		p.Sees("HostNotListed", asks, claim, framework.ProxyGet("b.example.com")) // the proxy's pods are being replaced
+		p.Sees("now reaches only b.example.com", "kubectl sandbox set-hosts -n $NS $1 b.example.com", claim)
+		p.Sees("HostNotListed", asks, claim, framework.ProxyGet("a.example.com"))
+	}
+}
