@@ -52,7 +52,7 @@ build: ## Build the server into bin/
 	CGO_ENABLED=0 GOWORK=off go build -trimpath -o bin/sandbox-apiserver ./cmd/sandbox-apiserver
 
 .PHONY: release
-release: ## Write images, manifests, chart and plugin into dist/ (VERSION=v0.2.0; REGISTRY=host/path; PUSH=true; PLATFORMS=linux/amd64,...; DIST=folder)
+release: ## Write images, manifests, chart and plugin into dist/ (VERSION=v0.6.0-rc.1 instead of the source's; REGISTRY=host/path; PUSH=true; PLATFORMS=linux/amd64,...; DIST=folder)
 	$(RELEASE) -dist="$(DIST)" -push=$(or $(PUSH),false)
 
 .PHONY: browser-image
@@ -68,7 +68,8 @@ cluster-down: ## Take the local cluster down, and leave nothing of it
 	go run ./hack/cluster down
 
 .PHONY: generate
-generate: ## Generate all that is made from the types
+generate: ## Generate all that is made from the types and the version
+	hack/update-version.sh
 	hack/update-codegen.sh
 	hack/update-docs.sh
 

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,9 +15,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/hack/release/internal/install"
 )
 
-// checkoutVersion is the version of an installation for which none was given.
-const checkoutVersion = "v0.0.0-dev"
-
 // installation is one run of `make install`. It builds only those parts of a release that its cluster needs.
 type installation struct {
 	*release
@@ -27,7 +23,6 @@ type installation struct {
 }
 
 func runInstall(ctx context.Context, o options, settings install.Options, progress io.Writer) error {
-	o.version = cmp.Or(o.version, checkoutVersion)
 	r, err := o.complete()
 	if err != nil {
 		return err

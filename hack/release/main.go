@@ -19,7 +19,7 @@ import (
 func main() {
 	var o options
 	flag.StringVar(&o.root, "root", "../..", "the repository's root")
-	flag.StringVar(&o.version, "version", "", "the semantic version, such as v0.2.0")
+	flag.StringVar(&o.version, "version", "", "the semantic version, such as v0.2.0; if empty, that in "+versionFile)
 	flag.StringVar(&o.registry, "registry", "", "host and path to which the images will be pushed; if empty, they must be loaded on the nodes")
 	flag.StringVar(&o.platforms, "platforms", "", "the platforms, separated by commas; if empty, "+allPlatforms)
 	flag.StringVar(&o.dist, "dist", "", "the folder to write, absolute or relative to the root; if empty, dist")

@@ -15,6 +15,9 @@ import (
 
 const allPlatforms = "linux/amd64,linux/arm64,darwin/amd64,darwin/arm64,windows/amd64,windows/arm64"
 
+// versionFile has the version of the source, without a v.
+const versionFile = "pkg/version/VERSION"
+
 // options are the flags as they were given. Errors name them as the Makefile does.
 type options struct {
 	root, version, registry, platforms, dist string
@@ -42,6 +45,13 @@ func (p platform) executable(program string) string {
 
 // complete validates the options and fills in the defaults.
 func (o options) complete() (*release, error) {
+	if o.version == "" {
+		text, err := os.ReadFile(filepath.Join(o.root, versionFile))
+		if err != nil {
+			return nil, err
+		}
+		o.version = "v" + strings.TrimSpace(string(text))
+	}
 	if !semver.IsValid(o.version) || semver.Canonical(o.version) != o.version {
 		return nil, fmt.Errorf("VERSION %q is not a version of a release: give one like VERSION=v0.2.0 or VERSION=v0.2.0-rc.1", o.version)
 	}

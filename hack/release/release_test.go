@@ -117,7 +117,6 @@ func TestRun_WrongOptions_RefusedBeforeCompiling(t *testing.T) {
 	root := t.TempDir()
 	write(t, root+"/LICENSE", "")
 	for want, o := range map[string]options{
-		`VERSION ""`:                   {},
 		`VERSION "0.2.0"`:              {version: "0.2.0"},
 		`VERSION "v0.2"`:               {version: "v0.2"},
 		`VERSION "v0.2.0+1"`:           {version: "v0.2.0+1"},
@@ -210,4 +209,13 @@ func TestRun_Push_TheRegistryHasTheDigestsOfTheManifests(t *testing.T) {
 		require.NoError(t, err)
 		assert.Contains(t, read(t, o.root+"/dist/install.yaml"), tag.String()+"@"+pushed.Digest.String())
 	}
+}
+
+func TestOptions_WithoutVersion_TakeThatOfTheSource(t *testing.T) {
+	o := tinySource(t)
+	o.version = ""
+	write(t, o.root+"/"+versionFile, "1.2.3\n")
+	r, err := o.complete()
+	require.NoError(t, err)
+	assert.Equal(t, "v1.2.3", r.version)
 }

@@ -18,6 +18,7 @@ var (
 	pythonPhases     = map[string]string{"alpha": "a", "beta": "b", "rc": "rc", "dev": ".dev"}
 	pythonPrerelease = regexp.MustCompile(`^(alpha|beta|rc|dev)[.-]?(0|[1-9]\d*)?$`)
 	versionWord      = regexp.MustCompile(`[a-z0-9]+`)
+	versionLine      = regexp.MustCompile(`(?m)^__version__ = .*`)
 )
 
 // pythonVersion spells a semantic version as PEP 440 demands. A pre-release that has no such spelling becomes a
@@ -40,11 +41,9 @@ func (r *release) writeWheel(ctx context.Context, readme []byte) error {
 	if err != nil {
 		return err
 	}
-	forRelease := strings.NewReplacer(
-		`__version__ = "0.0.0"`, fmt.Sprintf("__version__ = %q", pythonVersion(r.version)),
-		"\n[project]\n", "\n[project]\nreadme = \"README.md\"\n")
 	for i, f := range files {
-		files[i].content = []byte(forRelease.Replace(string(f.content)))
+		text := versionLine.ReplaceAllString(string(f.content), fmt.Sprintf("__version__ = %q", pythonVersion(r.version)))
+		files[i].content = []byte(strings.ReplaceAll(text, "\n[project]\n", "\n[project]\nreadme = \"README.md\"\n"))
 	}
 	source := filepath.Join(r.work, "python")
 	if err := os.MkdirAll(filepath.Join(source, "omnia_sandboxes"), 0o755); err != nil {

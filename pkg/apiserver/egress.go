@@ -46,7 +46,7 @@ type EgressOptions struct {
 
 func defaultEgressOptions() EgressOptions {
 	return EgressOptions{
-		Image: "sandbox.omnia/sandbox-egress:" + version.Version, Isolation: isolationRequire, Await: string(lifecycle.AwaitAuto),
+		Image: "sandbox.omnia/sandbox-egress:" + version.ImageTag, Isolation: isolationRequire, Await: string(lifecycle.AwaitAuto),
 		PodPort: hostobjects.PodEndpointPort, CanaryPort: hostobjects.ServerCanaryPort, EnrolmentClass: "browser-enrol",
 	}
 }

@@ -98,7 +98,7 @@ func NewOptions() *Options {
 		ServiceName:            "sandbox-apiserver",
 		DNSPeers:               []string{hostobjects.KubeDNS},
 		Platform:               defaultPlatformOptions(),
-		ToolsImage:             "sandbox.omnia/sandbox-tools:" + version.Version,
+		ToolsImage:             "sandbox.omnia/sandbox-tools:" + version.ImageTag,
 		HostQPS:                200,
 		HostBurst:              400,
 		Election:               leadership.DefaultElection(),

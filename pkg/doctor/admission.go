@@ -57,7 +57,7 @@ func (d *doctor) admissionBeforehand(ctx context.Context) (Check, error) {
 	if err != nil {
 		return Check{}, err
 	}
-	image := cmp.Or(d.Image, "sandbox.omnia/sandbox-tools:"+version.Version) // a policy on registries sees the init container too
+	image := cmp.Or(d.Image, "sandbox.omnia/sandbox-tools:"+version.ImageTag) // a policy on registries sees the init container too
 	sandbox := &v1alpha1.Sandbox{
 		ObjectMeta: metav1.ObjectMeta{Namespace: d.Namespace, Name: ownName, UID: ownName},
 		Spec:       v1alpha1.SandboxSpec{AgentRuntimeRef: &v1alpha1.AgentRuntimeReference{Name: ownName}, Class: d.class(image), ToolsImage: image},

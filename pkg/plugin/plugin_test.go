@@ -70,7 +70,7 @@ func TestCommands(t *testing.T) {
 		"url a 80 --expires 25h":    {asIs, 1, "", "from 1s to 24h"},
 		"mcp --attached":            {asIs, 1, "", "--attached needs --listen"},
 		"mcp --listen nowhere":      {asIs, 1, "", "give --listen a free port"},
-		"version --client":          {asIs, 0, "", "^Client Version: dev\n$"},
+		"version --client":          {asIs, 0, "", `^Client Version: v\d+\.\d+\.\d+\n$`},
 		"init --image b --name n":   {asIs, 0, "", `(?s)image: "b".*kind: ToolRegistry.*kind: AgentRuntime.*"n-facade"\n$`},
 		"init --apply":              {func(w *world) { w.served.Resources[0].APIResources[0].Kind = "PromptPack" }, 0, apply, `(?s)cluster has Omnia.*512Mi"}\n$`},
 		"__complete why a":          {asIs, 0, "", "^a\n"},
