@@ -86,6 +86,8 @@ type SandboxAcquireStatus struct {
 	Info               *SandboxInfo
 	Token              string
 	RenewalToken       string
+	Caller             string
+	CallerKey          string
 	PodAddresses       map[string]string
 	UseID              string
 	ToolPort           string

@@ -1,6 +1,7 @@
 package sandbox
 
 import (
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 )
@@ -124,6 +125,9 @@ type SandboxClaimStatus struct {
 	Wait               *WaitLease
 	Replaces           types.UID
 	KeyUID             types.UID
+	KeyName            string
+	CreatedBy          string
+	Allocation         *Allocation
 	ViewAddress        string
 	ExpiresAt          *metav1.MicroTime
 	VolumeSubPath      string
@@ -132,6 +136,11 @@ type SandboxClaimStatus struct {
 	SyncError          string
 	LastDisruption     *Disruption
 	Conditions         []metav1.Condition
+}
+
+type Allocation struct {
+	Image     string
+	Resources corev1.ResourceRequirements
 }
 
 type Stop struct {

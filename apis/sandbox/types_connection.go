@@ -80,7 +80,8 @@ type SecretKeyReference struct {
 }
 
 type ConnectionStatus struct {
-	Conditions []metav1.Condition
+	Conditions         []metav1.Condition
+	ObservedGeneration int64
 }
 
 type SandboxEgress struct {

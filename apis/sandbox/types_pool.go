@@ -28,9 +28,10 @@ type SandboxPoolSpec struct {
 }
 
 type SandboxPoolStatus struct {
-	Replicas      int32
-	ReadyReplicas int32
-	Failures      int32
-	Selector      string
-	Conditions    []metav1.Condition
+	Replicas           int32
+	ReadyReplicas      int32
+	Failures           int32
+	Selector           string
+	Conditions         []metav1.Condition
+	ObservedGeneration int64
 }

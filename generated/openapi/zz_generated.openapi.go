@@ -39,6 +39,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.AgentSessionStatus{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionStatus(ref),
 		v1alpha1.AgentSpec{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSpec(ref),
 		v1alpha1.AgentTool{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentTool(ref),
+		v1alpha1.Allocation{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_Allocation(ref),
 		v1alpha1.AllowedHosts{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_AllowedHosts(ref),
 		v1alpha1.AllowedService{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_AllowedService(ref),
 		v1alpha1.AllowedSettings{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_AllowedSettings(ref),
@@ -1265,7 +1266,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentSessionStatus(ref common.
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions are Ready, TokenReady, TTLClamped, SovereigntyViolation, and the Sandbox's EgressResolved and IsolationWeakened.",
+							Description: "conditions are Ready, Stalled, TokenReady, TTLClamped, SovereigntyViolation, and the Sandbox's EgressResolved and IsolationWeakened.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -1512,6 +1513,42 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_AgentTool(ref common.Reference
 				Required: []string{"name", "url"},
 			},
 		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Allocation(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "Allocation is what a claim's sandbox runs, and how large it is.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"image": {
+						SchemaProps: spec.SchemaProps{
+							Description: "image is its image.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"resources": {
+						SchemaProps: spec.SchemaProps{
+							Description: "resources are its requests and limits.",
+							Default:     map[string]interface{}{},
+							Ref:         ref(corev1.ResourceRequirements{}.OpenAPIModelName()),
+						},
+					},
+				},
+				Required: []string{"image"},
+			},
+			VendorExtensible: spec.VendorExtensible{
+				Extensions: spec.Extensions{
+					"x-kubernetes-map-type": "atomic",
+				},
+			},
+		},
+		Dependencies: []string{
+			corev1.ResourceRequirements{}.OpenAPIModelName()},
 	}
 }
 
@@ -3703,7 +3740,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionStatus(ref common.Re
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions include Ready. It is Unknown until a sandbox uses the Connection, because only the egress proxy reads the Secrets. With browserSession, it shows whether someone has signed in.",
+							Description: "conditions are Ready, CredentialsChecked and Stalled. A Connection with credentials has no Ready until a sandbox uses it, because only the egress proxy reads the Secrets. With browserSession, Ready shows whether someone has signed in.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -3712,6 +3749,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionStatus(ref common.Re
 									},
 								},
 							},
+						},
+					},
+					"observedGeneration": {
+						SchemaProps: spec.SchemaProps{
+							Description: "observedGeneration is the generation that the conditions describe; 0 until the server has looked at the Connection.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int64",
 						},
 					},
 				},
@@ -6180,6 +6225,20 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 							Format:      "",
 						},
 					},
+					"caller": {
+						SchemaProps: spec.SchemaProps{
+							Description: "caller is the authenticated user, for the gateway's log of calls. It is set for requests made through the gateway.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"callerKey": {
+						SchemaProps: spec.SchemaProps{
+							Description: "callerKey is the name of the SandboxKey with which that user was authenticated, if any.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
 					"podAddresses": {
 						SchemaProps: spec.SchemaProps{
 							Description: "podAddresses is what a touch with findPod would return at this moment, so it is only good for a connection that is opened at once. It may be set for a request made through the gateway that created the claim or waited for it.",
@@ -6900,7 +6959,8 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 				Properties: map[string]spec.Schema{
 					"observedGeneration": {
 						SchemaProps: spec.SchemaProps{
-							Description: "observedGeneration is the generation that the controller last acted on.",
+							Description: "observedGeneration is the generation that the controller last acted on; 0 until it has seen the claim.",
+							Default:     0,
 							Type:        []string{"integer"},
 							Format:      "int64",
 						},
@@ -7060,6 +7120,26 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 							Format:      "",
 						},
 					},
+					"keyName": {
+						SchemaProps: spec.SchemaProps{
+							Description: "keyName is the name of that key.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"createdBy": {
+						SchemaProps: spec.SchemaProps{
+							Description: "createdBy is the authenticated user who created the claim, also through the gateway. With a key, it is the runtime's ServiceAccount. It is unset on an enrolment, and on a claim from before version 0.6.0.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"allocation": {
+						SchemaProps: spec.SchemaProps{
+							Description: "allocation is the image and the size of the claim's latest Sandbox; unset if it never had one.",
+							Ref:         ref(v1alpha1.Allocation{}.OpenAPIModelName()),
+						},
+					},
 					"viewAddress": {
 						SchemaProps: spec.SchemaProps{
 							Description: "viewAddress is the host:port of an enrolment's live view. It is set while the enrolment is Bound.",
@@ -7118,7 +7198,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions include Ready, and copies of the Sandbox's EgressResolved and IsolationWeakened. A claim created by acquire can also have ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable. A claim of a class with snapshots can have SuspensionFailed and ResumeFailed.",
+							Description: "conditions include Ready, Stalled, and copies of the Sandbox's EgressResolved and IsolationWeakened. A claim created by acquire can also have ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable. A claim of a class with snapshots can have SuspensionFailed and ResumeFailed.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -7133,7 +7213,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.HostsStatus{}.OpenAPIModelName(), v1alpha1.SealedVariables{}.OpenAPIModelName(), v1alpha1.SnapshotReference{}.OpenAPIModelName(), v1alpha1.Stop{}.OpenAPIModelName(), v1alpha1.Suspension{}.OpenAPIModelName(), v1alpha1.WaitLease{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
+			v1alpha1.Allocation{}.OpenAPIModelName(), v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.HostsStatus{}.OpenAPIModelName(), v1alpha1.SealedVariables{}.OpenAPIModelName(), v1alpha1.SnapshotReference{}.OpenAPIModelName(), v1alpha1.Stop{}.OpenAPIModelName(), v1alpha1.Suspension{}.OpenAPIModelName(), v1alpha1.WaitLease{}.OpenAPIModelName(), metav1.Condition{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
 	}
 }
 
@@ -8790,7 +8870,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPoolStatus(ref common.R
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions include Ready, which explains what the pool is waiting for while it has too few free Sandboxes, and ReuseUnavailable.",
+							Description: "conditions include Ready, which explains what the pool is waiting for while it has too few free Sandboxes, Stalled and ReuseUnavailable.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -8799,6 +8879,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPoolStatus(ref common.R
 									},
 								},
 							},
+						},
+					},
+					"observedGeneration": {
+						SchemaProps: spec.SchemaProps{
+							Description: "observedGeneration is the generation that the conditions describe; 0 until the server has looked at the pool.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int64",
 						},
 					},
 				},

@@ -305,6 +305,12 @@ type SandboxAcquireStatus struct {
 	// with a token of the cluster.
 	// +optional
 	RenewalToken string `json:"renewalToken,omitempty"`
+	// caller is the authenticated user, for the gateway's log of calls. It is set for requests made through the gateway.
+	// +optional
+	Caller string `json:"caller,omitempty"`
+	// callerKey is the name of the SandboxKey with which that user was authenticated, if any.
+	// +optional
+	CallerKey string `json:"callerKey,omitempty"`
 	// podAddresses is what a touch with findPod would return at this moment, so it is only good for a connection that is
 	// opened at once. It may be set for a request made through the gateway that created the claim or waited for it.
 	// +optional

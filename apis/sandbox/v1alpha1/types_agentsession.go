@@ -204,7 +204,8 @@ type AgentSessionStatus struct {
 	// outcome describes how the session ended. Its result is set once.
 	// +optional
 	Outcome *SessionOutcome `json:"outcome,omitempty"`
-	// conditions are Ready, TokenReady, TTLClamped, SovereigntyViolation, and the Sandbox's EgressResolved and IsolationWeakened.
+	// conditions are Ready, Stalled, TokenReady, TTLClamped, SovereigntyViolation, and the Sandbox's EgressResolved and
+	// IsolationWeakened.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

@@ -1,6 +1,7 @@
 package v1alpha1
 
 import (
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 )
@@ -242,10 +243,10 @@ const (
 
 // SandboxClaimStatus is the observed state of a claim.
 type SandboxClaimStatus struct {
-	// observedGeneration is the generation that the controller last acted on.
+	// observedGeneration is the generation that the controller last acted on; 0 until it has seen the claim.
 	// +optional
 	// +k8s:minimum=0
-	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
+	ObservedGeneration int64 `json:"observedGeneration"`
 	// phase is Pending, Queued, Bound, Completed or Failed; empty until the controller has first seen the claim.
 	// +optional
 	// +k8s:optional
@@ -336,6 +337,17 @@ type SandboxClaimStatus struct {
 	// keyUID is the UID of the SandboxKey with which the claim was created, if any.
 	// +optional
 	KeyUID types.UID `json:"keyUID,omitempty"`
+	// keyName is the name of that key.
+	// +optional
+	KeyName string `json:"keyName,omitempty"`
+	// createdBy is the authenticated user who created the claim, also through the gateway. With a key, it is the
+	// runtime's ServiceAccount. It is unset on an enrolment, and on a claim from before version 0.6.0.
+	// +optional
+	CreatedBy string `json:"createdBy,omitempty"`
+	// allocation is the image and the size of the claim's latest Sandbox; unset if it never had one.
+	// +optional
+	// +k8s:opaqueType
+	Allocation *Allocation `json:"allocation,omitempty"`
 	// viewAddress is the host:port of an enrolment's live view. It is set while the enrolment is Bound.
 	// +optional
 	ViewAddress string `json:"viewAddress,omitempty"`
@@ -361,9 +373,9 @@ type SandboxClaimStatus struct {
 	// +optional
 	// +k8s:opaqueType
 	LastDisruption *Disruption `json:"lastDisruption,omitempty"`
-	// conditions include Ready, and copies of the Sandbox's EgressResolved and IsolationWeakened. A claim created by acquire can
-	// also have ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable. A claim of a class with snapshots can
-	// have SuspensionFailed and ResumeFailed.
+	// conditions include Ready, Stalled, and copies of the Sandbox's EgressResolved and IsolationWeakened. A claim
+	// created by acquire can also have ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable. A claim of a
+	// class with snapshots can have SuspensionFailed and ResumeFailed.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -371,6 +383,17 @@ type SandboxClaimStatus struct {
 	// +patchMergeKey=type
 	// +k8s:eachVal=+k8s:opaqueType
 	Conditions []metav1.Condition `json:"conditions,omitempty" patchStrategy:"merge" patchMergeKey:"type"`
+}
+
+// Allocation is what a claim's sandbox runs, and how large it is.
+// +structType=atomic
+type Allocation struct {
+	// image is its image.
+	Image string `json:"image"`
+	// resources are its requests and limits.
+	// +optional
+	// +k8s:opaqueType
+	Resources corev1.ResourceRequirements `json:"resources,omitempty"`
 }
 
 // Stop records that a sandbox will stop as soon as its changes have been promoted. Using the claim does not cancel it.

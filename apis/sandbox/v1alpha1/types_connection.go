@@ -205,8 +205,9 @@ type SecretKeyReference struct {
 
 // ConnectionStatus is the state of a Connection, as reported by its egress proxies.
 type ConnectionStatus struct {
-	// conditions include Ready. It is Unknown until a sandbox uses the Connection, because only the egress proxy reads the Secrets.
-	// With browserSession, it shows whether someone has signed in.
+	// conditions are Ready, CredentialsChecked and Stalled. A Connection with credentials has no Ready until a sandbox
+	// uses it, because only the egress proxy reads the Secrets. With browserSession, Ready shows whether someone has
+	// signed in.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -214,6 +215,10 @@ type ConnectionStatus struct {
 	// +patchMergeKey=type
 	// +k8s:eachVal=+k8s:opaqueType
 	Conditions []metav1.Condition `json:"conditions,omitempty" patchStrategy:"merge" patchMergeKey:"type"`
+	// observedGeneration is the generation that the conditions describe; 0 until the server has looked at the Connection.
+	// +optional
+	// +k8s:minimum=0
+	ObservedGeneration int64 `json:"observedGeneration"`
 }
 
 // SandboxEgress is a snapshot of a Sandbox's Connections, taken when the Sandbox was created.

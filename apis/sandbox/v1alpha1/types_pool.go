@@ -85,7 +85,7 @@ type SandboxPoolStatus struct {
 	// +optional
 	Selector string `json:"selector,omitempty"`
 	// conditions include Ready, which explains what the pool is waiting for while it has too few free Sandboxes,
-	// and ReuseUnavailable.
+	// Stalled and ReuseUnavailable.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -93,6 +93,10 @@ type SandboxPoolStatus struct {
 	// +patchMergeKey=type
 	// +k8s:eachVal=+k8s:opaqueType
 	Conditions []metav1.Condition `json:"conditions,omitempty" patchStrategy:"merge" patchMergeKey:"type"`
+	// observedGeneration is the generation that the conditions describe; 0 until the server has looked at the pool.
+	// +optional
+	// +k8s:minimum=0
+	ObservedGeneration int64 `json:"observedGeneration"`
 }
 
 // SandboxPoolKind is the kind of a SandboxPool.

@@ -28,6 +28,13 @@ const (
 	FullRootAllowed = "allowed"
 )
 
+// An annotation for objects that Helm or Flux waits for.
+const (
+	// AnnotationReadyAtRest is set to true to make an AgentSession Ready while it is suspended and after it has succeeded,
+	// or a Connection with browserSession although nobody has signed in. Without it, they are Stalled then.
+	AnnotationReadyAtRest = "sandbox.omnia/ready-at-rest"
+)
+
 // Finalizers that the server sets and removes.
 const (
 	FinalizerForeground = "sandbox.omnia/foreground" // on a claim that is deleted with propagationPolicy Foreground, until its Sandbox is gone.
@@ -46,6 +53,11 @@ const (
 	// AnnotationCreatedAs is on an AgentSession: the name under which it was created. The server recognises a restored export or
 	// backup by it.
 	AnnotationCreatedAs = "sandbox.omnia/created-as"
+	// AnnotationOriginalUID is on an AgentSession: the UID that it had before any restore. The server deletes the Secrets
+	// that a backup tool has restored with it.
+	AnnotationOriginalUID = "sandbox.omnia/original-uid"
+	// AnnotationRecord is on the Event Ended of a claim: the record of its end, as JSON.
+	AnnotationRecord = "sandbox.omnia/record"
 	// AnnotationKeep is on a Sandbox whose claim was deleted with propagationPolicy Orphan. The Sandbox stays until someone deletes
 	// it.
 	AnnotationKeep = "sandbox.omnia/keep"
@@ -59,6 +71,9 @@ const (
 const (
 	// ConditionReady is true while the claim is Bound. Otherwise its reason and message say what the claim waits for, or why it failed.
 	ConditionReady = "Ready"
+	// ConditionStalled is true on a claim, a pool, a Connection or an agent session that does not become Ready by itself.
+	// It repeats the reason and the message of Ready. Helm and Flux then report a failure instead of waiting.
+	ConditionStalled = "Stalled"
 	// ConditionProvenanceVerified is true on a claim that acquire created. It is set only when the claim is created.
 	ConditionProvenanceVerified = "ProvenanceVerified"
 	// ConditionEgressResolved is set if the class allows any egress. It is true while the sandbox can reach all of it. Otherwise the message
@@ -214,10 +229,16 @@ const (
 
 // Reasons of a Connection's Ready condition.
 const (
-	ReasonAvailable         = "Available"         // True: its egress proxy has all its credentials, or a person has signed in.
+	ReasonAvailable         = "Available"         // True: it has no credentials, its egress proxy has all of them, or a person has signed in.
 	ReasonNotEnrolled       = "NotEnrolled"       // False: it has browserSession, and nobody has signed in, or the session has ended.
 	ReasonCredentialMissing = "CredentialMissing" // False: a Secret or its key is missing; the message names both.
-	ReasonNotUsed           = "NotUsed"           // Unknown: no egress proxy has reported since its spec was written.
+)
+
+// A Connection's condition CredentialsChecked, and its reasons.
+const (
+	ConditionCredentialsChecked = "CredentialsChecked" // set if the Connection has credentials.
+	ReasonNotUsed               = "NotUsed"            // Unknown: no egress proxy has reported since its spec was written.
+	ReasonReported              = "Reported"           // True: a proxy has reported, and Ready has the result.
 )
 
 // Reasons of a SandboxSnapshot. The reason can also be TooLarge, or Interrupted if the server, the store or the pod went

@@ -94,6 +94,11 @@ func (in AgentTool) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in Allocation) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.Allocation"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in AllowedHosts) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.AllowedHosts"
 }

@@ -1612,7 +1612,28 @@ func Validate_Connection(
 		errs = append(errs, fn(fldPath.Child("spec"), &obj.Spec, oldVal, oldObj != nil)...)
 	}
 
-	// field Connection.Status has no validation
+	{ // field Connection.Status
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *ConnectionStatus,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_ConnectionStatus(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *Connection) *ConnectionStatus {
+				return &oldObj.Status
+			})
+		errs = append(errs, fn(fldPath.Child("status"), &obj.Status, oldVal, oldObj != nil)...)
+	}
+
 	return errs
 }
 
@@ -1996,6 +2017,41 @@ func Validate_ConnectionSpec(
 	}
 
 	// field ConnectionSpec.PerUser has no validation
+	return errs
+}
+
+// Validate_ConnectionStatus validates an instance of ConnectionStatus according
+// to declarative validation rules in the API schema.
+func Validate_ConnectionStatus(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *ConnectionStatus) (errs field.ErrorList) {
+
+	// field ConnectionStatus.Conditions has no validation
+
+	{ // field ConnectionStatus.ObservedGeneration
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *int64,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			if e := validate.Minimum(ctx, op, fldPath, obj, oldObj, 0); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *ConnectionStatus) *int64 {
+				return &oldObj.ObservedGeneration
+			})
+		errs = append(errs, fn(fldPath.Child("observedGeneration"), &obj.ObservedGeneration, oldVal, oldObj != nil)...)
+	}
+
 	return errs
 }
 
@@ -3090,6 +3146,9 @@ func Validate_SandboxClaimStatus(
 
 	// field SandboxClaimStatus.Replaces has no validation
 	// field SandboxClaimStatus.KeyUID has no validation
+	// field SandboxClaimStatus.KeyName has no validation
+	// field SandboxClaimStatus.CreatedBy has no validation
+	// field SandboxClaimStatus.Allocation has no validation
 	// field SandboxClaimStatus.ViewAddress has no validation
 	// field SandboxClaimStatus.ExpiresAt has no validation
 	// field SandboxClaimStatus.VolumeSubPath has no validation
@@ -4182,6 +4241,31 @@ func Validate_SandboxPoolStatus(
 
 	// field SandboxPoolStatus.Selector has no validation
 	// field SandboxPoolStatus.Conditions has no validation
+
+	{ // field SandboxPoolStatus.ObservedGeneration
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *int64,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			if e := validate.Minimum(ctx, op, fldPath, obj, oldObj, 0); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SandboxPoolStatus) *int64 {
+				return &oldObj.ObservedGeneration
+			})
+		errs = append(errs, fn(fldPath.Child("observedGeneration"), &obj.ObservedGeneration, oldVal, oldObj != nil)...)
+	}
+
 	return errs
 }
 
