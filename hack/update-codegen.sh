@@ -34,13 +34,22 @@ kube::codegen::gen_openapi \
     --boilerplate hack/boilerplate.go.txt \
     apis
 
+models=$(mktemp)
+trap 'rm -f "$models"' EXIT
+go -C hack run ./models >"$models"
 kube::codegen::gen_client \
     --with-watch \
     --with-applyconfig \
+    --applyconfig-openapi-schema "$models" \
     --output-dir generated \
     --output-pkg "$module/generated" \
     --boilerplate hack/boilerplate.go.txt \
     apis
+# The generator names models by their import path, but the fake clientset looks them up by their OpenAPIModelName.
+grep -rlF com.github.altairalabs generated/applyconfiguration |
+    xargs sed -i 's/com\.github\.altairalabs\.omnia-sandboxes\.apis\.sandbox\./omnia.sandbox./'
+# tracker.go, beside this file, says why.
+sed -i 's/^\tfor _, obj := range objects {$/\to = guessingTracker{o}\n&/' generated/clientset/versioned/fake/clientset_generated.go
 
 # The neighbours' CRDs, for a cluster without Omnia. --modfile keeps the generator out of the product's go.mod.
 go tool -modfile=hack/tools/dev/go.mod controller-gen crd paths=./apis/omnia/... output:crd:dir=manifests/omnia-crds

@@ -43,6 +43,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.AgentSpecApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("AgentTool"):
 		return &sandboxv1alpha1.AgentToolApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("Allocation"):
+		return &sandboxv1alpha1.AllocationApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("AllowedHosts"):
 		return &sandboxv1alpha1.AllowedHostsApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("AllowedService"):

@@ -26,6 +26,3339 @@ func Parser() *typed.Parser {
 var parserOnce sync.Once
 var parser *typed.Parser
 var schemaYAML = typed.YAMLObject(`types:
+- name: omnia.sandbox.v1alpha1.Agent
+  map:
+    fields:
+    - name: apiVersion
+      type:
+        scalar: string
+    - name: kind
+      type:
+        scalar: string
+    - name: metadata
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta
+      default: {}
+    - name: spec
+      type:
+        namedType: omnia.sandbox.v1alpha1.AgentSpec
+      default: {}
+- name: omnia.sandbox.v1alpha1.AgentModel
+  map:
+    fields:
+    - name: endpoint
+      type:
+        scalar: string
+      default: ""
+    - name: route
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.AgentReference
+  map:
+    fields:
+    - name: name
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.AgentRevocation
+  map:
+    fields:
+    - name: apiVersion
+      type:
+        scalar: string
+    - name: kind
+      type:
+        scalar: string
+    - name: metadata
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta
+      default: {}
+    - name: spec
+      type:
+        namedType: omnia.sandbox.v1alpha1.AgentRevocationSpec
+      default: {}
+- name: omnia.sandbox.v1alpha1.AgentRevocationSpec
+  map:
+    fields:
+    - name: action
+      type:
+        scalar: string
+      default: ""
+    - name: match
+      type:
+        namedType: omnia.sandbox.v1alpha1.RevocationMatch
+      default: {}
+    - name: reason
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.AgentRuntimeReference
+  map:
+    fields:
+    - name: name
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.AgentSession
+  map:
+    fields:
+    - name: apiVersion
+      type:
+        scalar: string
+    - name: kind
+      type:
+        scalar: string
+    - name: metadata
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta
+      default: {}
+    - name: spec
+      type:
+        namedType: omnia.sandbox.v1alpha1.AgentSessionSpec
+      default: {}
+    - name: status
+      type:
+        namedType: omnia.sandbox.v1alpha1.AgentSessionStatus
+      default: {}
+- name: omnia.sandbox.v1alpha1.AgentSessionSpec
+  map:
+    fields:
+    - name: agentRef
+      type:
+        namedType: omnia.sandbox.v1alpha1.AgentReference
+      default: {}
+    - name: fork
+      type:
+        namedType: omnia.sandbox.v1alpha1.SessionFork
+    - name: input
+      type:
+        namedType: omnia.sandbox.v1alpha1.SessionInput
+      default: {}
+    - name: scopes
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: suspend
+      type:
+        scalar: boolean
+    - name: ttl
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Duration
+    - name: user
+      type:
+        scalar: string
+    - name: userAssertionRef
+      type:
+        namedType: omnia.sandbox.v1alpha1.KeyReference
+- name: omnia.sandbox.v1alpha1.AgentSessionStatus
+  map:
+    fields:
+    - name: bootstrap
+      type:
+        namedType: omnia.sandbox.v1alpha1.SessionBootstrap
+    - name: conditions
+      type:
+        list:
+          elementType:
+            namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Condition
+          elementRelationship: associative
+          keys:
+          - type
+    - name: expiresAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: lastActivityAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: observedGeneration
+      type:
+        scalar: numeric
+    - name: outcome
+      type:
+        namedType: omnia.sandbox.v1alpha1.SessionOutcome
+    - name: phase
+      type:
+        scalar: string
+    - name: principal
+      type:
+        namedType: omnia.sandbox.v1alpha1.Principal
+    - name: queuedAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: readyAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: readyIn
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Duration
+    - name: release
+      type:
+        namedType: omnia.sandbox.v1alpha1.SessionRelease
+    - name: reported
+      type:
+        namedType: omnia.sandbox.v1alpha1.ReportedResult
+    - name: run
+      type:
+        namedType: omnia.sandbox.v1alpha1.SessionRun
+    - name: sandboxName
+      type:
+        scalar: string
+    - name: startedAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: suspendedAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: suspendedSeconds
+      type:
+        scalar: numeric
+    - name: token
+      type:
+        namedType: omnia.sandbox.v1alpha1.SessionToken
+- name: omnia.sandbox.v1alpha1.AgentSpec
+  map:
+    fields:
+    - name: args
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: bootstrap
+      type:
+        scalar: string
+    - name: command
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: egress
+      type:
+        namedType: omnia.sandbox.v1alpha1.Egress
+    - name: env
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.EnvVar
+          elementRelationship: atomic
+    - name: filesystem
+      type:
+        namedType: omnia.sandbox.v1alpha1.Filesystem
+    - name: idleTimeout
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Duration
+    - name: image
+      type:
+        scalar: string
+      default: ""
+    - name: imagePullPolicy
+      type:
+        scalar: string
+    - name: imagePullSecrets
+      type:
+        list:
+          elementType:
+            namedType: io.k8s.api.core.v1.LocalObjectReference
+          elementRelationship: atomic
+    - name: maxConcurrentSessions
+      type:
+        scalar: numeric
+    - name: maxSessionTTL
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Duration
+    - name: model
+      type:
+        namedType: omnia.sandbox.v1alpha1.AgentModel
+    - name: resources
+      type:
+        namedType: io.k8s.api.core.v1.ResourceRequirements
+      default: {}
+    - name: scopes
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: tools
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.AgentTool
+          elementRelationship: atomic
+    - name: trustTierRef
+      type:
+        namedType: omnia.sandbox.v1alpha1.TrustTierReference
+      default: {}
+- name: omnia.sandbox.v1alpha1.AgentTool
+  map:
+    fields:
+    - name: name
+      type:
+        scalar: string
+      default: ""
+    - name: url
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.Allocation
+  map:
+    fields:
+    - name: image
+      type:
+        scalar: string
+      default: ""
+    - name: resources
+      type:
+        namedType: io.k8s.api.core.v1.ResourceRequirements
+      default: {}
+    elementRelationship: atomic
+- name: omnia.sandbox.v1alpha1.AllowedHosts
+  map:
+    fields:
+    - name: allow
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+- name: omnia.sandbox.v1alpha1.AllowedService
+  map:
+    fields:
+    - name: name
+      type:
+        scalar: string
+      default: ""
+    - name: namespace
+      type:
+        scalar: string
+    - name: ports
+      type:
+        list:
+          elementType:
+            scalar: numeric
+          elementRelationship: atomic
+- name: omnia.sandbox.v1alpha1.AllowedSettings
+  map:
+    fields:
+    - name: groups
+      type:
+        scalar: boolean
+    - name: images
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: maxCPU
+      type:
+        namedType: io.k8s.apimachinery.pkg.api.resource.Quantity
+    - name: maxDisk
+      type:
+        namedType: io.k8s.apimachinery.pkg.api.resource.Quantity
+    - name: maxMemory
+      type:
+        namedType: io.k8s.apimachinery.pkg.api.resource.Quantity
+- name: omnia.sandbox.v1alpha1.BoundConnection
+  map:
+    fields:
+    - name: allPublicHosts
+      type:
+        scalar: boolean
+    - name: clientCredentials
+      type:
+        scalar: string
+    - name: hosts
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: name
+      type:
+        scalar: string
+      default: ""
+    - name: port
+      type:
+        scalar: numeric
+    - name: requests
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.RequestRule
+          elementRelationship: atomic
+    - name: tls
+      type:
+        scalar: string
+    - name: uid
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.BoundSession
+  map:
+    fields:
+    - name: claimUID
+      type:
+        scalar: string
+    - name: connection
+      type:
+        scalar: string
+      default: ""
+    - name: stateFile
+      type:
+        scalar: string
+    - name: subject
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.BrowserSession
+  map:
+    fields:
+    - name: signInURL
+      type:
+        scalar: string
+    - name: signedOutURLs
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+- name: omnia.sandbox.v1alpha1.BuildLog
+  map:
+    fields:
+    - name: lines
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: offset
+      type:
+        scalar: numeric
+- name: omnia.sandbox.v1alpha1.BuildRecipe
+  map:
+    fields:
+    - name: architecture
+      type:
+        scalar: string
+    - name: dockerDefaults
+      type:
+        scalar: boolean
+    - name: e2b
+      type:
+        scalar: boolean
+    - name: image
+      type:
+        scalar: string
+    - name: ready
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: sandbox
+      type:
+        scalar: string
+    - name: skipCache
+      type:
+        scalar: boolean
+    - name: snapshot
+      type:
+        scalar: string
+    - name: start
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: steps
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.BuildStep
+          elementRelationship: atomic
+- name: omnia.sandbox.v1alpha1.BuildStages
+  map:
+    fields:
+    - name: imageKeys
+      type:
+        map:
+          elementType:
+            scalar: string
+    - name: index
+      type:
+        scalar: numeric
+    - name: without
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+- name: omnia.sandbox.v1alpha1.BuildStep
+  map:
+    fields:
+    - name: args
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: content
+      type:
+        scalar: string
+    - name: expand
+      type:
+        scalar: boolean
+    - name: files
+      type:
+        scalar: string
+    - name: instruction
+      type:
+        scalar: string
+      default: ""
+    - name: mode
+      type:
+        scalar: string
+    - name: stage
+      type:
+        scalar: numeric
+    - name: title
+      type:
+        scalar: string
+    - name: user
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.ClaimReference
+  map:
+    fields:
+    - name: hasHosts
+      type:
+        scalar: boolean
+    - name: kind
+      type:
+        scalar: string
+      default: ""
+    - name: name
+      type:
+        scalar: string
+      default: ""
+    - name: uid
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.ClassConnection
+  map:
+    fields:
+    - name: required
+      type:
+        scalar: boolean
+    - name: role
+      type:
+        scalar: string
+      default: ""
+    - name: session
+      type:
+        namedType: omnia.sandbox.v1alpha1.ClassSession
+- name: omnia.sandbox.v1alpha1.ClassEnrolment
+  map:
+    fields:
+    - name: args
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+- name: omnia.sandbox.v1alpha1.ClassMount
+  map:
+    fields:
+    - name: access
+      type:
+        scalar: string
+    - name: role
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.ClassPort
+  map:
+    fields:
+    - name: name
+      type:
+        scalar: string
+      default: ""
+    - name: port
+      type:
+        scalar: numeric
+      default: 0
+- name: omnia.sandbox.v1alpha1.ClassReference
+  map:
+    fields:
+    - name: kind
+      type:
+        scalar: string
+    - name: name
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.ClassSession
+  map:
+    fields:
+    - name: args
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: stateFile
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.ClassUser
+  map:
+    fields:
+    - name: name
+      type:
+        scalar: string
+    - name: sudo
+      type:
+        scalar: boolean
+    - name: uid
+      type:
+        scalar: numeric
+- name: omnia.sandbox.v1alpha1.ClusterSandboxClass
+  map:
+    fields:
+    - name: apiVersion
+      type:
+        scalar: string
+    - name: kind
+      type:
+        scalar: string
+    - name: metadata
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta
+      default: {}
+    - name: spec
+      type:
+        namedType: omnia.sandbox.v1alpha1.ClusterSandboxClassSpec
+      default: {}
+- name: omnia.sandbox.v1alpha1.ClusterSandboxClassSpec
+  map:
+    fields:
+    - name: allowedSettings
+      type:
+        namedType: omnia.sandbox.v1alpha1.AllowedSettings
+    - name: args
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: connections
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.ClassConnection
+          elementRelationship: associative
+          keys:
+          - role
+    - name: egress
+      type:
+        namedType: omnia.sandbox.v1alpha1.Egress
+    - name: enrolment
+      type:
+        namedType: omnia.sandbox.v1alpha1.ClassEnrolment
+    - name: env
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.EnvVar
+          elementRelationship: associative
+          keys:
+          - name
+    - name: evaluations
+      type:
+        scalar: boolean
+    - name: filesystem
+      type:
+        namedType: omnia.sandbox.v1alpha1.Filesystem
+    - name: fullRoot
+      type:
+        scalar: boolean
+    - name: gatewayOnly
+      type:
+        scalar: boolean
+    - name: hostname
+      type:
+        scalar: string
+    - name: image
+      type:
+        scalar: string
+      default: ""
+    - name: imagePullPolicy
+      type:
+        scalar: string
+    - name: imagePullSecrets
+      type:
+        list:
+          elementType:
+            namedType: io.k8s.api.core.v1.LocalObjectReference
+          elementRelationship: atomic
+    - name: mounts
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.ClassMount
+          elementRelationship: associative
+          keys:
+          - role
+    - name: namespaceSelector
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.LabelSelector
+    - name: nodeAffinity
+      type:
+        namedType: io.k8s.api.core.v1.NodeAffinity
+    - name: nodeSelector
+      type:
+        map:
+          elementType:
+            scalar: string
+    - name: podAnnotations
+      type:
+        map:
+          elementType:
+            scalar: string
+    - name: podLabels
+      type:
+        map:
+          elementType:
+            scalar: string
+    - name: ports
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.ClassPort
+          elementRelationship: associative
+          keys:
+          - name
+    - name: priorityClassName
+      type:
+        scalar: string
+    - name: readiness
+      type:
+        namedType: omnia.sandbox.v1alpha1.Readiness
+    - name: resources
+      type:
+        namedType: io.k8s.api.core.v1.ResourceRequirements
+      default: {}
+    - name: reuse
+      type:
+        scalar: boolean
+    - name: runtimeClassName
+      type:
+        scalar: string
+    - name: snapshots
+      type:
+        scalar: boolean
+    - name: suspendIdle
+      type:
+        scalar: boolean
+    - name: tolerations
+      type:
+        list:
+          elementType:
+            namedType: io.k8s.api.core.v1.Toleration
+          elementRelationship: atomic
+    - name: toolServer
+      type:
+        namedType: omnia.sandbox.v1alpha1.ToolServer
+    - name: trusted
+      type:
+        scalar: boolean
+    - name: user
+      type:
+        namedType: omnia.sandbox.v1alpha1.ClassUser
+    - name: userNamespace
+      type:
+        scalar: string
+    - name: view
+      type:
+        namedType: omnia.sandbox.v1alpha1.View
+    - name: workingDir
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.Connection
+  map:
+    fields:
+    - name: apiVersion
+      type:
+        scalar: string
+    - name: kind
+      type:
+        scalar: string
+    - name: metadata
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta
+      default: {}
+    - name: spec
+      type:
+        namedType: omnia.sandbox.v1alpha1.ConnectionSpec
+      default: {}
+    - name: status
+      type:
+        namedType: omnia.sandbox.v1alpha1.ConnectionStatus
+      default: {}
+- name: omnia.sandbox.v1alpha1.ConnectionBinding
+  map:
+    fields:
+    - name: connection
+      type:
+        scalar: string
+      default: ""
+    - name: role
+      type:
+        scalar: string
+      default: ""
+    - name: subject
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.ConnectionSession
+  map:
+    fields:
+    - name: apiVersion
+      type:
+        scalar: string
+    - name: kind
+      type:
+        scalar: string
+    - name: metadata
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta
+      default: {}
+    - name: spec
+      type:
+        namedType: omnia.sandbox.v1alpha1.ConnectionSessionSpec
+      default: {}
+- name: omnia.sandbox.v1alpha1.ConnectionSessionSpec
+  map:
+    fields:
+    - name: claimUID
+      type:
+        scalar: string
+      default: ""
+    - name: connection
+      type:
+        scalar: string
+      default: ""
+    - name: connectionUID
+      type:
+        scalar: string
+      default: ""
+    - name: expiresAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Time
+    - name: keyID
+      type:
+        scalar: string
+      default: ""
+    - name: sealed
+      type:
+        scalar: string
+    - name: storedAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Time
+    - name: storedBy
+      type:
+        scalar: string
+      default: ""
+    - name: subject
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.ConnectionSpec
+  map:
+    fields:
+    - name: allPublicHosts
+      type:
+        scalar: boolean
+    - name: browserSession
+      type:
+        namedType: omnia.sandbox.v1alpha1.BrowserSession
+    - name: caBundle
+      type:
+        scalar: string
+    - name: clientCredentials
+      type:
+        scalar: string
+    - name: credentials
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.Credential
+          elementRelationship: atomic
+    - name: env
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.EnvVar
+          elementRelationship: associative
+          keys:
+          - name
+    - name: hosts
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: perUser
+      type:
+        scalar: boolean
+    - name: port
+      type:
+        scalar: numeric
+    - name: requests
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.RequestRule
+          elementRelationship: atomic
+    - name: tls
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.ConnectionStatus
+  map:
+    fields:
+    - name: conditions
+      type:
+        list:
+          elementType:
+            namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Condition
+          elementRelationship: associative
+          keys:
+          - type
+    - name: observedGeneration
+      type:
+        scalar: numeric
+      default: 0
+- name: omnia.sandbox.v1alpha1.Credential
+  map:
+    fields:
+    - name: header
+      type:
+        scalar: string
+    - name: hosts
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: secretRef
+      type:
+        namedType: omnia.sandbox.v1alpha1.SecretKeyReference
+      default: {}
+    - name: type
+      type:
+        scalar: string
+      default: ""
+    - name: username
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.Disruption
+  map:
+    fields:
+    - name: at
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: kept
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: message
+      type:
+        scalar: string
+      default: ""
+    - name: reason
+      type:
+        scalar: string
+      default: ""
+    - name: reported
+      type:
+        scalar: boolean
+    - name: restoredTo
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Time
+- name: omnia.sandbox.v1alpha1.Egress
+  map:
+    fields:
+    - name: allowedServices
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.AllowedService
+          elementRelationship: atomic
+    - name: dns
+      type:
+        scalar: boolean
+- name: omnia.sandbox.v1alpha1.Enrolment
+  map:
+    fields:
+    - name: connection
+      type:
+        scalar: string
+      default: ""
+    - name: maxDuration
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Duration
+    - name: subject
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.EnvVar
+  map:
+    fields:
+    - name: name
+      type:
+        scalar: string
+      default: ""
+    - name: value
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.Filesystem
+  map:
+    fields:
+    - name: readOnlyRoot
+      type:
+        scalar: boolean
+    - name: scratch
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.ScratchVolume
+          elementRelationship: associative
+          keys:
+          - name
+    - name: workspace
+      type:
+        namedType: omnia.sandbox.v1alpha1.WorkspaceMount
+- name: omnia.sandbox.v1alpha1.GroupMember
+  map:
+    fields:
+    - name: name
+      type:
+        scalar: string
+      default: ""
+    - name: networks
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.MemberNetwork
+          elementRelationship: atomic
+- name: omnia.sandbox.v1alpha1.GroupMembership
+  map:
+    fields:
+    - name: member
+      type:
+        scalar: string
+      default: ""
+    - name: members
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.GroupMember
+          elementRelationship: atomic
+    - name: uid
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.HTTPGet
+  map:
+    fields:
+    - name: path
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.HostsStatus
+  map:
+    fields:
+    - name: allow
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: generation
+      type:
+        scalar: numeric
+      default: 0
+    - name: inForce
+      type:
+        scalar: boolean
+    - name: message
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.KeyReference
+  map:
+    fields:
+    - name: key
+      type:
+        scalar: string
+    - name: name
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.MemberNetwork
+  map:
+    fields:
+    - name: aliases
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: name
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.PreviousMount
+  map:
+    fields:
+    - name: declaredBy
+      type:
+        scalar: string
+    - name: mount
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxMount
+      default: {}
+- name: omnia.sandbox.v1alpha1.Principal
+  map:
+    fields:
+    - name: groups
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: user
+      type:
+        scalar: string
+      default: ""
+    - name: verifiedBy
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.ProjectChange
+  map:
+    fields:
+    - name: action
+      type:
+        scalar: string
+      default: ""
+    - name: note
+      type:
+        scalar: string
+    - name: path
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.ProjectVersion
+  map:
+    fields:
+    - name: apiVersion
+      type:
+        scalar: string
+    - name: kind
+      type:
+        scalar: string
+    - name: metadata
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta
+      default: {}
+    - name: spec
+      type:
+        namedType: omnia.sandbox.v1alpha1.ProjectVersionSpec
+      default: {}
+    - name: status
+      type:
+        namedType: omnia.sandbox.v1alpha1.ProjectVersionStatus
+      default: {}
+- name: omnia.sandbox.v1alpha1.ProjectVersionSpec
+  map:
+    fields:
+    - name: afterSandbox
+      type:
+        scalar: string
+    - name: agentRuntime
+      type:
+        scalar: string
+    - name: approved
+      type:
+        scalar: boolean
+    - name: caller
+      type:
+        scalar: string
+    - name: cause
+      type:
+        scalar: string
+      default: ""
+    - name: claimRef
+      type:
+        namedType: omnia.sandbox.v1alpha1.ClaimReference
+    - name: conflicts
+      type:
+        scalar: string
+    - name: diff
+      type:
+        scalar: boolean
+    - name: directory
+      type:
+        scalar: string
+    - name: due
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: exclude
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: expect
+      type:
+        scalar: string
+    - name: includeDeclined
+      type:
+        scalar: boolean
+    - name: number
+      type:
+        scalar: numeric
+    - name: of
+      type:
+        namedType: omnia.sandbox.v1alpha1.VersionReference
+    - name: patch
+      type:
+        scalar: boolean
+    - name: paths
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: preview
+      type:
+        scalar: boolean
+    - name: project
+      type:
+        scalar: string
+      default: ""
+    - name: reason
+      type:
+        scalar: string
+    - name: requestedBy
+      type:
+        namedType: omnia.sandbox.v1alpha1.RequestedBy
+    - name: volume
+      type:
+        namedType: omnia.sandbox.v1alpha1.WorkspaceVolume
+      default: {}
+- name: omnia.sandbox.v1alpha1.ProjectVersionStatus
+  map:
+    fields:
+    - name: added
+      type:
+        scalar: numeric
+    - name: bytes
+      type:
+        scalar: numeric
+    - name: changed
+      type:
+        scalar: numeric
+    - name: changes
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.ProjectChange
+          elementRelationship: atomic
+    - name: conditions
+      type:
+        list:
+          elementType:
+            namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Condition
+          elementRelationship: associative
+          keys:
+          - type
+    - name: conflicts
+      type:
+        scalar: numeric
+    - name: digest
+      type:
+        scalar: string
+    - name: endedAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: ignored
+      type:
+        scalar: numeric
+    - name: merged
+      type:
+        scalar: numeric
+    - name: message
+      type:
+        scalar: string
+    - name: phase
+      type:
+        scalar: string
+    - name: proposal
+      type:
+        namedType: omnia.sandbox.v1alpha1.ProposalStatus
+    - name: proposedIn
+      type:
+        scalar: string
+    - name: queuedAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: reason
+      type:
+        scalar: string
+    - name: removed
+      type:
+        scalar: numeric
+    - name: skipped
+      type:
+        scalar: numeric
+- name: omnia.sandbox.v1alpha1.ProposalStatus
+  map:
+    fields:
+    - name: closedAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Time
+    - name: closedBy
+      type:
+        scalar: string
+    - name: decidedBy
+      type:
+        scalar: string
+    - name: expiresAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Time
+    - name: leftOut
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: reason
+      type:
+        scalar: string
+    - name: series
+      type:
+        scalar: string
+      default: ""
+    - name: state
+      type:
+        scalar: string
+      default: ""
+    - name: warnedAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Time
+- name: omnia.sandbox.v1alpha1.Readiness
+  map:
+    fields:
+    - name: httpGet
+      type:
+        namedType: omnia.sandbox.v1alpha1.HTTPGet
+    - name: port
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.ReportedResult
+  map:
+    fields:
+    - name: at
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: message
+      type:
+        scalar: string
+    - name: result
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.RequestRule
+  map:
+    fields:
+    - name: methods
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: paths
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: webSocket
+      type:
+        scalar: boolean
+- name: omnia.sandbox.v1alpha1.RequestedBy
+  map:
+    fields:
+    - name: agent
+      type:
+        scalar: string
+    - name: subject
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.RestoredContainer
+  map:
+    fields:
+    - name: podUID
+      type:
+        scalar: string
+      default: ""
+    - name: restarts
+      type:
+        scalar: numeric
+      default: 0
+- name: omnia.sandbox.v1alpha1.RevocationMatch
+  map:
+    fields:
+    - name: agent
+      type:
+        scalar: string
+    - name: namespace
+      type:
+        scalar: string
+    - name: session
+      type:
+        scalar: string
+    - name: trustTier
+      type:
+        scalar: string
+    - name: user
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.Sandbox
+  map:
+    fields:
+    - name: apiVersion
+      type:
+        scalar: string
+    - name: kind
+      type:
+        scalar: string
+    - name: metadata
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta
+      default: {}
+    - name: spec
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxSpec
+      default: {}
+    - name: status
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxStatus
+      default: {}
+- name: omnia.sandbox.v1alpha1.SandboxAgent
+  map:
+    fields:
+    - name: attested
+      type:
+        scalar: boolean
+    - name: command
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: delivery
+      type:
+        scalar: string
+      default: ""
+    - name: env
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: serviceNames
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: wrapped
+      type:
+        scalar: boolean
+- name: omnia.sandbox.v1alpha1.SandboxBuild
+  map:
+    fields:
+    - name: apiVersion
+      type:
+        scalar: string
+    - name: kind
+      type:
+        scalar: string
+    - name: metadata
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta
+      default: {}
+    - name: spec
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxBuildSpec
+      default: {}
+    - name: status
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxBuildStatus
+      default: {}
+- name: omnia.sandbox.v1alpha1.SandboxBuildSpec
+  map:
+    fields:
+    - name: agentRuntimeRef
+      type:
+        namedType: omnia.sandbox.v1alpha1.AgentRuntimeReference
+      default: {}
+    - name: agentRuntimeUID
+      type:
+        scalar: string
+      default: ""
+    - name: evictable
+      type:
+        scalar: boolean
+    - name: keep
+      type:
+        scalar: boolean
+    - name: names
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: recipe
+      type:
+        namedType: omnia.sandbox.v1alpha1.BuildRecipe
+    - name: settings
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxSettings
+      default: {}
+- name: omnia.sandbox.v1alpha1.SandboxBuildStatus
+  map:
+    fields:
+    - name: claimName
+      type:
+        scalar: string
+    - name: claimUID
+      type:
+        scalar: string
+    - name: expiresAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Time
+    - name: failedStep
+      type:
+        scalar: numeric
+    - name: follows
+      type:
+        scalar: string
+    - name: key
+      type:
+        scalar: string
+    - name: log
+      type:
+        namedType: omnia.sandbox.v1alpha1.BuildLog
+      default: {}
+    - name: message
+      type:
+        scalar: string
+    - name: phase
+      type:
+        scalar: string
+    - name: reason
+      type:
+        scalar: string
+    - name: sharesResult
+      type:
+        scalar: boolean
+    - name: snapshotID
+      type:
+        scalar: string
+    - name: stages
+      type:
+        namedType: omnia.sandbox.v1alpha1.BuildStages
+      default: {}
+    - name: startedAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: stepsDone
+      type:
+        scalar: boolean
+- name: omnia.sandbox.v1alpha1.SandboxClaim
+  map:
+    fields:
+    - name: apiVersion
+      type:
+        scalar: string
+    - name: kind
+      type:
+        scalar: string
+    - name: metadata
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta
+      default: {}
+    - name: spec
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxClaimSpec
+      default: {}
+    - name: status
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxClaimStatus
+      default: {}
+- name: omnia.sandbox.v1alpha1.SandboxClaimSpec
+  map:
+    fields:
+    - name: agentRuntimeRef
+      type:
+        namedType: omnia.sandbox.v1alpha1.AgentRuntimeReference
+    - name: autoResume
+      type:
+        scalar: boolean
+    - name: classRef
+      type:
+        namedType: omnia.sandbox.v1alpha1.ClassReference
+      default: {}
+    - name: connections
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.ConnectionBinding
+          elementRelationship: associative
+          keys:
+          - role
+    - name: declaredBy
+      type:
+        scalar: string
+    - name: enrolment
+      type:
+        namedType: omnia.sandbox.v1alpha1.Enrolment
+    - name: handle
+      type:
+        scalar: string
+    - name: maxInstances
+      type:
+        scalar: numeric
+    - name: metadata
+      type:
+        map:
+          elementType:
+            scalar: string
+    - name: mount
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxMount
+    - name: mounts
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.SandboxMount
+          elementRelationship: atomic
+    - name: publicPreviews
+      type:
+        scalar: boolean
+    - name: requestedBy
+      type:
+        namedType: omnia.sandbox.v1alpha1.RequestedBy
+    - name: requireNoEgress
+      type:
+        scalar: boolean
+    - name: sessionID
+      type:
+        scalar: string
+      default: ""
+    - name: settings
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxSettings
+    - name: snapshotRef
+      type:
+        namedType: omnia.sandbox.v1alpha1.SnapshotReference
+    - name: suspendAtEnd
+      type:
+        scalar: boolean
+    - name: targetPath
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.SandboxClaimStatus
+  map:
+    fields:
+    - name: addresses
+      type:
+        map:
+          elementType:
+            scalar: string
+    - name: allocation
+      type:
+        namedType: omnia.sandbox.v1alpha1.Allocation
+    - name: awaitingCaller
+      type:
+        scalar: boolean
+    - name: boundAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: conditions
+      type:
+        list:
+          elementType:
+            namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Condition
+          elementRelationship: associative
+          keys:
+          - type
+    - name: createdBy
+      type:
+        scalar: string
+    - name: endAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Time
+    - name: expiresAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: groupUID
+      type:
+        scalar: string
+    - name: hosts
+      type:
+        namedType: omnia.sandbox.v1alpha1.HostsStatus
+    - name: keepUntil
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Time
+    - name: keyName
+      type:
+        scalar: string
+    - name: keyUID
+      type:
+        scalar: string
+    - name: lastDisruption
+      type:
+        namedType: omnia.sandbox.v1alpha1.Disruption
+    - name: lastSyncedAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: lastSyncedVersion
+      type:
+        scalar: string
+    - name: lastUsedAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: observedGeneration
+      type:
+        scalar: numeric
+      default: 0
+    - name: phase
+      type:
+        scalar: string
+    - name: queuedAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: releaseAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: releasedAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: replaces
+      type:
+        scalar: string
+    - name: reuses
+      type:
+        scalar: numeric
+    - name: sandboxName
+      type:
+        scalar: string
+    - name: sandboxUID
+      type:
+        scalar: string
+    - name: snapshotRef
+      type:
+        namedType: omnia.sandbox.v1alpha1.SnapshotReference
+    - name: stop
+      type:
+        namedType: omnia.sandbox.v1alpha1.Stop
+    - name: suspension
+      type:
+        namedType: omnia.sandbox.v1alpha1.Suspension
+    - name: syncError
+      type:
+        scalar: string
+    - name: variables
+      type:
+        namedType: omnia.sandbox.v1alpha1.SealedVariables
+    - name: viewAddress
+      type:
+        scalar: string
+    - name: volumeSubPath
+      type:
+        scalar: string
+    - name: wait
+      type:
+        namedType: omnia.sandbox.v1alpha1.WaitLease
+    - name: wokenAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+- name: omnia.sandbox.v1alpha1.SandboxClass
+  map:
+    fields:
+    - name: apiVersion
+      type:
+        scalar: string
+    - name: kind
+      type:
+        scalar: string
+    - name: metadata
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta
+      default: {}
+    - name: spec
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxClassSpec
+      default: {}
+- name: omnia.sandbox.v1alpha1.SandboxClassSpec
+  map:
+    fields:
+    - name: allowedSettings
+      type:
+        namedType: omnia.sandbox.v1alpha1.AllowedSettings
+    - name: args
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: connections
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.ClassConnection
+          elementRelationship: associative
+          keys:
+          - role
+    - name: egress
+      type:
+        namedType: omnia.sandbox.v1alpha1.Egress
+    - name: enrolment
+      type:
+        namedType: omnia.sandbox.v1alpha1.ClassEnrolment
+    - name: env
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.EnvVar
+          elementRelationship: associative
+          keys:
+          - name
+    - name: evaluations
+      type:
+        scalar: boolean
+    - name: filesystem
+      type:
+        namedType: omnia.sandbox.v1alpha1.Filesystem
+    - name: fullRoot
+      type:
+        scalar: boolean
+    - name: gatewayOnly
+      type:
+        scalar: boolean
+    - name: hostname
+      type:
+        scalar: string
+    - name: image
+      type:
+        scalar: string
+      default: ""
+    - name: imagePullPolicy
+      type:
+        scalar: string
+    - name: imagePullSecrets
+      type:
+        list:
+          elementType:
+            namedType: io.k8s.api.core.v1.LocalObjectReference
+          elementRelationship: atomic
+    - name: mounts
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.ClassMount
+          elementRelationship: associative
+          keys:
+          - role
+    - name: nodeAffinity
+      type:
+        namedType: io.k8s.api.core.v1.NodeAffinity
+    - name: nodeSelector
+      type:
+        map:
+          elementType:
+            scalar: string
+    - name: podAnnotations
+      type:
+        map:
+          elementType:
+            scalar: string
+    - name: podLabels
+      type:
+        map:
+          elementType:
+            scalar: string
+    - name: ports
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.ClassPort
+          elementRelationship: associative
+          keys:
+          - name
+    - name: priorityClassName
+      type:
+        scalar: string
+    - name: readiness
+      type:
+        namedType: omnia.sandbox.v1alpha1.Readiness
+    - name: resources
+      type:
+        namedType: io.k8s.api.core.v1.ResourceRequirements
+      default: {}
+    - name: reuse
+      type:
+        scalar: boolean
+    - name: runtimeClassName
+      type:
+        scalar: string
+    - name: snapshots
+      type:
+        scalar: boolean
+    - name: suspendIdle
+      type:
+        scalar: boolean
+    - name: tolerations
+      type:
+        list:
+          elementType:
+            namedType: io.k8s.api.core.v1.Toleration
+          elementRelationship: atomic
+    - name: toolServer
+      type:
+        namedType: omnia.sandbox.v1alpha1.ToolServer
+    - name: trusted
+      type:
+        scalar: boolean
+    - name: user
+      type:
+        namedType: omnia.sandbox.v1alpha1.ClassUser
+    - name: userNamespace
+      type:
+        scalar: string
+    - name: view
+      type:
+        namedType: omnia.sandbox.v1alpha1.View
+    - name: workingDir
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.SandboxEgress
+  map:
+    fields:
+    - name: args
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: caFingerprint
+      type:
+        scalar: string
+      default: ""
+    - name: connections
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.BoundConnection
+          elementRelationship: atomic
+    - name: env
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.EnvVar
+          elementRelationship: atomic
+    - name: proxy
+      type:
+        scalar: string
+      default: ""
+    - name: sessions
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.BoundSession
+          elementRelationship: atomic
+- name: omnia.sandbox.v1alpha1.SandboxEnrolment
+  map:
+    fields:
+    - name: args
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+- name: omnia.sandbox.v1alpha1.SandboxExit
+  map:
+    fields:
+    - name: at
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Time
+    - name: code
+      type:
+        scalar: numeric
+    - name: message
+      type:
+        scalar: string
+      default: ""
+    - name: reason
+      type:
+        scalar: string
+      default: ""
+    - name: startedAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Time
+- name: omnia.sandbox.v1alpha1.SandboxGroup
+  map:
+    fields:
+    - name: members
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.GroupMember
+          elementRelationship: atomic
+- name: omnia.sandbox.v1alpha1.SandboxKey
+  map:
+    fields:
+    - name: apiVersion
+      type:
+        scalar: string
+    - name: kind
+      type:
+        scalar: string
+    - name: metadata
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta
+      default: {}
+    - name: spec
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxKeySpec
+      default: {}
+    - name: status
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxKeyStatus
+      default: {}
+- name: omnia.sandbox.v1alpha1.SandboxKeySpec
+  map:
+    fields:
+    - name: agentRuntimeRef
+      type:
+        namedType: omnia.sandbox.v1alpha1.AgentRuntimeReference
+      default: {}
+    - name: allUsers
+      type:
+        scalar: boolean
+    - name: expiresAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Time
+    - name: hash
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.SandboxKeyStatus
+  map:
+    fields:
+    - name: agentRuntimeUID
+      type:
+        scalar: string
+    - name: createdBy
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.SandboxMount
+  map:
+    fields:
+    - name: id
+      type:
+        scalar: string
+    - name: mustExist
+      type:
+        scalar: boolean
+    - name: path
+      type:
+        scalar: string
+    - name: role
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.SandboxPool
+  map:
+    fields:
+    - name: apiVersion
+      type:
+        scalar: string
+    - name: kind
+      type:
+        scalar: string
+    - name: metadata
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta
+      default: {}
+    - name: spec
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxPoolSpec
+      default: {}
+    - name: status
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxPoolStatus
+      default: {}
+- name: omnia.sandbox.v1alpha1.SandboxPoolSpec
+  map:
+    fields:
+    - name: agentRef
+      type:
+        namedType: omnia.sandbox.v1alpha1.AgentReference
+    - name: agentRuntimeRef
+      type:
+        namedType: omnia.sandbox.v1alpha1.AgentRuntimeReference
+      default: {}
+    - name: maxReplicas
+      type:
+        scalar: numeric
+    - name: replicas
+      type:
+        scalar: numeric
+    - name: sandbox
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.SandboxPoolStatus
+  map:
+    fields:
+    - name: conditions
+      type:
+        list:
+          elementType:
+            namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Condition
+          elementRelationship: associative
+          keys:
+          - type
+    - name: failures
+      type:
+        scalar: numeric
+    - name: observedGeneration
+      type:
+        scalar: numeric
+      default: 0
+    - name: readyReplicas
+      type:
+        scalar: numeric
+    - name: replicas
+      type:
+        scalar: numeric
+    - name: selector
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.SandboxProject
+  map:
+    fields:
+    - name: apiVersion
+      type:
+        scalar: string
+    - name: kind
+      type:
+        scalar: string
+    - name: metadata
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta
+      default: {}
+    - name: spec
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxProjectSpec
+      default: {}
+- name: omnia.sandbox.v1alpha1.SandboxProjectSpec
+  map:
+    fields:
+    - name: gitignore
+      type:
+        scalar: boolean
+    - name: maxProposals
+      type:
+        scalar: numeric
+    - name: merge
+      type:
+        scalar: boolean
+    - name: path
+      type:
+        scalar: string
+      default: ""
+    - name: proposalRetention
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Duration
+    - name: requireApproval
+      type:
+        scalar: boolean
+- name: omnia.sandbox.v1alpha1.SandboxSettings
+  map:
+    fields:
+    - name: autoResume
+      type:
+        scalar: boolean
+    - name: cpu
+      type:
+        namedType: io.k8s.apimachinery.pkg.api.resource.Quantity
+    - name: disk
+      type:
+        namedType: io.k8s.apimachinery.pkg.api.resource.Quantity
+    - name: group
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxGroup
+    - name: hosts
+      type:
+        namedType: omnia.sandbox.v1alpha1.AllowedHosts
+    - name: image
+      type:
+        scalar: string
+    - name: memory
+      type:
+        namedType: io.k8s.apimachinery.pkg.api.resource.Quantity
+    - name: metadata
+      type:
+        map:
+          elementType:
+            scalar: string
+    - name: noNetwork
+      type:
+        scalar: boolean
+    - name: privatePreviews
+      type:
+        scalar: boolean
+    - name: requireNoEgress
+      type:
+        scalar: boolean
+    - name: sharedMemory
+      type:
+        namedType: io.k8s.apimachinery.pkg.api.resource.Quantity
+    - name: snapshot
+      type:
+        scalar: string
+    - name: suspendAtEnd
+      type:
+        scalar: boolean
+    - name: variables
+      type:
+        map:
+          elementType:
+            scalar: string
+- name: omnia.sandbox.v1alpha1.SandboxSnapshot
+  map:
+    fields:
+    - name: apiVersion
+      type:
+        scalar: string
+    - name: kind
+      type:
+        scalar: string
+    - name: metadata
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta
+      default: {}
+    - name: spec
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxSnapshotSpec
+      default: {}
+    - name: status
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxSnapshotStatus
+      default: {}
+- name: omnia.sandbox.v1alpha1.SandboxSnapshotSpec
+  map:
+    fields:
+    - name: agentRuntimeRef
+      type:
+        namedType: omnia.sandbox.v1alpha1.AgentRuntimeReference
+      default: {}
+    - name: agentRuntimeUID
+      type:
+        scalar: string
+      default: ""
+    - name: copyOf
+      type:
+        namedType: omnia.sandbox.v1alpha1.SnapshotReference
+    - name: files
+      type:
+        scalar: string
+    - name: fullRoot
+      type:
+        scalar: boolean
+    - name: keep
+      type:
+        scalar: boolean
+    - name: name
+      type:
+        scalar: string
+    - name: origin
+      type:
+        namedType: omnia.sandbox.v1alpha1.SnapshotOrigin
+      default: {}
+    - name: requestedAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: settings
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxSettings
+      default: {}
+    - name: suspension
+      type:
+        scalar: boolean
+    - name: template
+      type:
+        namedType: omnia.sandbox.v1alpha1.TemplateOrigin
+    - name: ttlSeconds
+      type:
+        scalar: numeric
+    - name: user
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.SandboxSnapshotStatus
+  map:
+    fields:
+    - name: bytes
+      type:
+        scalar: numeric
+    - name: expiresAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Time
+    - name: hash
+      type:
+        scalar: string
+    - name: imageID
+      type:
+        scalar: string
+    - name: message
+      type:
+        scalar: string
+    - name: phase
+      type:
+        scalar: string
+    - name: reason
+      type:
+        scalar: string
+    - name: takenAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Time
+- name: omnia.sandbox.v1alpha1.SandboxSpec
+  map:
+    fields:
+    - name: agent
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxAgent
+    - name: agentRef
+      type:
+        namedType: omnia.sandbox.v1alpha1.AgentReference
+    - name: agentRuntimeRef
+      type:
+        namedType: omnia.sandbox.v1alpha1.AgentRuntimeReference
+    - name: claimRef
+      type:
+        namedType: omnia.sandbox.v1alpha1.ClaimReference
+    - name: class
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxClassSpec
+      default: {}
+    - name: classRef
+      type:
+        namedType: omnia.sandbox.v1alpha1.ClassReference
+      default: {}
+    - name: egress
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxEgress
+    - name: enrolment
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxEnrolment
+    - name: group
+      type:
+        namedType: omnia.sandbox.v1alpha1.GroupMembership
+    - name: operatingMode
+      type:
+        scalar: string
+    - name: poolName
+      type:
+        scalar: string
+    - name: reuses
+      type:
+        scalar: numeric
+    - name: sandbox
+      type:
+        scalar: string
+    - name: shutdownTime
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Time
+    - name: terminationGracePeriodSeconds
+      type:
+        scalar: numeric
+    - name: toolsImage
+      type:
+        scalar: string
+    - name: workspace
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxWorkspace
+- name: omnia.sandbox.v1alpha1.SandboxStatus
+  map:
+    fields:
+    - name: addresses
+      type:
+        map:
+          elementType:
+            scalar: string
+    - name: conditions
+      type:
+        list:
+          elementType:
+            namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Condition
+          elementRelationship: associative
+          keys:
+          - type
+    - name: egressAddress
+      type:
+        scalar: string
+    - name: exit
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxExit
+    - name: freedAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: hosts
+      type:
+        namedType: omnia.sandbox.v1alpha1.HostsStatus
+    - name: lastDisruption
+      type:
+        namedType: omnia.sandbox.v1alpha1.Disruption
+    - name: nodeName
+      type:
+        scalar: string
+    - name: phase
+      type:
+        scalar: string
+    - name: podIPs
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: podName
+      type:
+        scalar: string
+    - name: podUID
+      type:
+        scalar: string
+    - name: readyAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: restarts
+      type:
+        scalar: numeric
+    - name: restored
+      type:
+        namedType: omnia.sandbox.v1alpha1.RestoredContainer
+    - name: startedAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Time
+    - name: use
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxUse
+- name: omnia.sandbox.v1alpha1.SandboxUse
+  map:
+    fields:
+    - name: containerID
+      type:
+        scalar: string
+      default: ""
+    - name: cpuRequest
+      type:
+        scalar: numeric
+    - name: image
+      type:
+        scalar: string
+    - name: imageID
+      type:
+        scalar: string
+      default: ""
+    - name: keyID
+      type:
+        scalar: string
+      default: ""
+    - name: memoryRequest
+      type:
+        scalar: numeric
+      default: 0
+    - name: number
+      type:
+        scalar: numeric
+      default: 0
+    - name: original
+      type:
+        scalar: string
+    - name: podUID
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.SandboxWorkspace
+  map:
+    fields:
+    - name: claimName
+      type:
+        scalar: string
+      default: ""
+    - name: content
+      type:
+        scalar: string
+    - name: copyFrom
+      type:
+        scalar: string
+    - name: keepBase
+      type:
+        scalar: boolean
+    - name: maxBytes
+      type:
+        scalar: numeric
+    - name: maxFiles
+      type:
+        scalar: numeric
+    - name: mustExist
+      type:
+        scalar: boolean
+    - name: path
+      type:
+        scalar: string
+    - name: readOnly
+      type:
+        scalar: boolean
+    - name: role
+      type:
+        scalar: string
+      default: ""
+    - name: shared
+      type:
+        scalar: boolean
+- name: omnia.sandbox.v1alpha1.ScratchVolume
+  map:
+    fields:
+    - name: medium
+      type:
+        scalar: string
+    - name: mountPath
+      type:
+        scalar: string
+      default: ""
+    - name: name
+      type:
+        scalar: string
+      default: ""
+    - name: sizeLimit
+      type:
+        namedType: io.k8s.apimachinery.pkg.api.resource.Quantity
+- name: omnia.sandbox.v1alpha1.SealedVariables
+  map:
+    fields:
+    - name: keyID
+      type:
+        scalar: string
+      default: ""
+    - name: sealed
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.SecretKeyReference
+  map:
+    fields:
+    - name: key
+      type:
+        scalar: string
+      default: ""
+    - name: name
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.SessionBootstrap
+  map:
+    fields:
+    - name: bootstrappedAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: pod
+      type:
+        scalar: string
+      default: ""
+    - name: podUID
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.SessionFork
+  map:
+    fields:
+    - name: sessionName
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.SessionInput
+  map:
+    fields:
+    - name: configMapRef
+      type:
+        namedType: omnia.sandbox.v1alpha1.KeyReference
+    - name: env
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.EnvVar
+          elementRelationship: atomic
+    - name: task
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.SessionMissing
+  map:
+    fields:
+    - name: count
+      type:
+        scalar: numeric
+      default: 0
+    - name: lastTime
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+- name: omnia.sandbox.v1alpha1.SessionOutcome
+  map:
+    fields:
+    - name: exitCode
+      type:
+        scalar: numeric
+    - name: finishedAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: message
+      type:
+        scalar: string
+    - name: reason
+      type:
+        scalar: string
+      default: ""
+    - name: result
+      type:
+        scalar: string
+      default: ""
+    - name: usageReport
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.SessionRelease
+  map:
+    fields:
+    - name: id
+      type:
+        scalar: string
+      default: ""
+    - name: nonce
+      type:
+        scalar: string
+      default: ""
+    - name: released
+      type:
+        scalar: boolean
+- name: omnia.sandbox.v1alpha1.SessionRun
+  map:
+    fields:
+    - name: agent
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxAgent
+      default: {}
+    - name: bootstrap
+      type:
+        scalar: string
+      default: ""
+    - name: class
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxClassSpec
+      default: {}
+    - name: idleTimeout
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Duration
+    - name: mode
+      type:
+        scalar: string
+      default: ""
+    - name: model
+      type:
+        namedType: omnia.sandbox.v1alpha1.AgentModel
+    - name: scopes
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: tools
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.AgentTool
+          elementRelationship: atomic
+    - name: trustTier
+      type:
+        scalar: string
+      default: ""
+    - name: ttl
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Duration
+- name: omnia.sandbox.v1alpha1.SessionToken
+  map:
+    fields:
+    - name: expiresAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Time
+    - name: issuedAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Time
+    - name: keyID
+      type:
+        scalar: string
+    - name: spiffeID
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.SnapshotOrigin
+  map:
+    fields:
+    - name: claimName
+      type:
+        scalar: string
+      default: ""
+    - name: claimUID
+      type:
+        scalar: string
+      default: ""
+    - name: handle
+      type:
+        scalar: string
+      default: ""
+    - name: sessionID
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.SnapshotReference
+  map:
+    fields:
+    - name: imageID
+      type:
+        scalar: string
+      default: ""
+    - name: name
+      type:
+        scalar: string
+      default: ""
+    - name: takenAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Time
+    - name: uid
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.SovereigntyPolicy
+  map:
+    fields:
+    - name: apiVersion
+      type:
+        scalar: string
+    - name: kind
+      type:
+        scalar: string
+    - name: metadata
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta
+      default: {}
+    - name: spec
+      type:
+        namedType: omnia.sandbox.v1alpha1.SovereigntyPolicySpec
+      default: {}
+- name: omnia.sandbox.v1alpha1.SovereigntyPolicySpec
+  map:
+    fields:
+    - name: images
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: jurisdictions
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: mode
+      type:
+        scalar: string
+    - name: modelHosts
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: toolHosts
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+- name: omnia.sandbox.v1alpha1.Stop
+  map:
+    fields:
+    - name: at
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: suspend
+      type:
+        scalar: boolean
+- name: omnia.sandbox.v1alpha1.Suspension
+  map:
+    fields:
+    - name: at
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: attemptAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: deadline
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: due
+      type:
+        scalar: boolean
+    - name: failures
+      type:
+        scalar: numeric
+- name: omnia.sandbox.v1alpha1.TemplateOrigin
+  map:
+    fields:
+    - name: buildID
+      type:
+        scalar: string
+      default: ""
+    - name: evictable
+      type:
+        scalar: boolean
+    - name: key
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.ToolServer
+  map:
+    fields:
+    - name: defaultTimeoutSeconds
+      type:
+        scalar: numeric
+    - name: gitBaseline
+      type:
+        scalar: boolean
+    - name: maxOutputBytes
+      type:
+        scalar: numeric
+    - name: port
+      type:
+        scalar: string
+    - name: previewAddress
+      type:
+        scalar: string
+    - name: publicPreviews
+      type:
+        scalar: boolean
+    - name: removeStaleLocks
+      type:
+        scalar: boolean
+    - name: shell
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.TrustTier
+  map:
+    fields:
+    - name: apiVersion
+      type:
+        scalar: string
+    - name: kind
+      type:
+        scalar: string
+    - name: metadata
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta
+      default: {}
+    - name: spec
+      type:
+        namedType: omnia.sandbox.v1alpha1.TrustTierSpec
+      default: {}
+- name: omnia.sandbox.v1alpha1.TrustTierReference
+  map:
+    fields:
+    - name: name
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.TrustTierSpec
+  map:
+    fields:
+    - name: attestation
+      type:
+        scalar: boolean
+    - name: jurisdiction
+      type:
+        scalar: string
+    - name: maxSessionTTL
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Duration
+    - name: mode
+      type:
+        scalar: string
+    - name: nodeSelector
+      type:
+        map:
+          elementType:
+            scalar: string
+    - name: runtimeClassName
+      type:
+        scalar: string
+    - name: scopes
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+    - name: tolerations
+      type:
+        list:
+          elementType:
+            namedType: io.k8s.api.core.v1.Toleration
+          elementRelationship: atomic
+- name: omnia.sandbox.v1alpha1.VersionReference
+  map:
+    fields:
+    - name: name
+      type:
+        scalar: string
+      default: ""
+    - name: uid
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.View
+  map:
+    fields:
+    - name: port
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.WaitLease
+  map:
+    fields:
+    - name: durationSeconds
+      type:
+        scalar: numeric
+      default: 0
+    - name: renewTime
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+- name: omnia.sandbox.v1alpha1.WorkspaceDirectory
+  map:
+    fields:
+    - name: apiVersion
+      type:
+        scalar: string
+    - name: kind
+      type:
+        scalar: string
+    - name: metadata
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta
+      default: {}
+    - name: spec
+      type:
+        namedType: omnia.sandbox.v1alpha1.WorkspaceDirectorySpec
+      default: {}
+    - name: status
+      type:
+        namedType: omnia.sandbox.v1alpha1.WorkspaceDirectoryStatus
+      default: {}
+- name: omnia.sandbox.v1alpha1.WorkspaceDirectorySpec
+  map:
+    fields:
+    - name: agentRuntimeRef
+      type:
+        namedType: omnia.sandbox.v1alpha1.AgentRuntimeReference
+      default: {}
+    - name: declaredBy
+      type:
+        scalar: string
+    - name: handle
+      type:
+        scalar: string
+      default: ""
+    - name: mount
+      type:
+        namedType: omnia.sandbox.v1alpha1.SandboxMount
+      default: {}
+    - name: sessionID
+      type:
+        scalar: string
+      default: ""
+    - name: sessionPath
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.WorkspaceDirectoryStatus
+  map:
+    fields:
+    - name: claimUID
+      type:
+        scalar: string
+    - name: endedAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: heldAt
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+    - name: missing
+      type:
+        namedType: omnia.sandbox.v1alpha1.SessionMissing
+    - name: previous
+      type:
+        namedType: omnia.sandbox.v1alpha1.PreviousMount
+- name: omnia.sandbox.v1alpha1.WorkspaceMount
+  map:
+    fields:
+    - name: mountPath
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.WorkspaceVolume
+  map:
+    fields:
+    - name: claimName
+      type:
+        scalar: string
+      default: ""
+    - name: content
+      type:
+        scalar: string
+    - name: shared
+      type:
+        scalar: boolean
+- name: io.k8s.api.core.v1.LocalObjectReference
+  map:
+    fields:
+    - name: name
+      type:
+        scalar: string
+      default: ""
+    elementRelationship: atomic
+- name: io.k8s.api.core.v1.NodeAffinity
+  map:
+    fields:
+    - name: preferredDuringSchedulingIgnoredDuringExecution
+      type:
+        list:
+          elementType:
+            namedType: io.k8s.api.core.v1.PreferredSchedulingTerm
+          elementRelationship: atomic
+    - name: requiredDuringSchedulingIgnoredDuringExecution
+      type:
+        namedType: io.k8s.api.core.v1.NodeSelector
+- name: io.k8s.api.core.v1.NodeSelector
+  map:
+    fields:
+    - name: nodeSelectorTerms
+      type:
+        list:
+          elementType:
+            namedType: io.k8s.api.core.v1.NodeSelectorTerm
+          elementRelationship: atomic
+    elementRelationship: atomic
+- name: io.k8s.api.core.v1.NodeSelectorRequirement
+  map:
+    fields:
+    - name: key
+      type:
+        scalar: string
+      default: ""
+    - name: operator
+      type:
+        scalar: string
+      default: ""
+    - name: values
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+- name: io.k8s.api.core.v1.NodeSelectorTerm
+  map:
+    fields:
+    - name: matchExpressions
+      type:
+        list:
+          elementType:
+            namedType: io.k8s.api.core.v1.NodeSelectorRequirement
+          elementRelationship: atomic
+    - name: matchFields
+      type:
+        list:
+          elementType:
+            namedType: io.k8s.api.core.v1.NodeSelectorRequirement
+          elementRelationship: atomic
+    elementRelationship: atomic
+- name: io.k8s.api.core.v1.PreferredSchedulingTerm
+  map:
+    fields:
+    - name: preference
+      type:
+        namedType: io.k8s.api.core.v1.NodeSelectorTerm
+      default: {}
+    - name: weight
+      type:
+        scalar: numeric
+      default: 0
+- name: io.k8s.api.core.v1.ResourceClaim
+  map:
+    fields:
+    - name: name
+      type:
+        scalar: string
+      default: ""
+    - name: request
+      type:
+        scalar: string
+- name: io.k8s.api.core.v1.ResourceRequirements
+  map:
+    fields:
+    - name: claims
+      type:
+        list:
+          elementType:
+            namedType: io.k8s.api.core.v1.ResourceClaim
+          elementRelationship: associative
+          keys:
+          - name
+    - name: limits
+      type:
+        map:
+          elementType:
+            namedType: io.k8s.apimachinery.pkg.api.resource.Quantity
+    - name: requests
+      type:
+        map:
+          elementType:
+            namedType: io.k8s.apimachinery.pkg.api.resource.Quantity
+- name: io.k8s.api.core.v1.Toleration
+  map:
+    fields:
+    - name: effect
+      type:
+        scalar: string
+    - name: key
+      type:
+        scalar: string
+    - name: operator
+      type:
+        scalar: string
+    - name: tolerationSeconds
+      type:
+        scalar: numeric
+    - name: value
+      type:
+        scalar: string
+- name: io.k8s.apimachinery.pkg.api.resource.Quantity
+  scalar: untyped
+- name: io.k8s.apimachinery.pkg.apis.meta.v1.Condition
+  map:
+    fields:
+    - name: lastTransitionTime
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Time
+    - name: message
+      type:
+        scalar: string
+      default: ""
+    - name: observedGeneration
+      type:
+        scalar: numeric
+    - name: reason
+      type:
+        scalar: string
+      default: ""
+    - name: status
+      type:
+        scalar: string
+      default: ""
+    - name: type
+      type:
+        scalar: string
+      default: ""
+- name: io.k8s.apimachinery.pkg.apis.meta.v1.Duration
+  scalar: string
+- name: io.k8s.apimachinery.pkg.apis.meta.v1.FieldsV1
+  map:
+    elementType:
+      scalar: untyped
+      list:
+        elementType:
+          namedType: __untyped_atomic_
+        elementRelationship: atomic
+      map:
+        elementType:
+          namedType: __untyped_deduced_
+        elementRelationship: separable
+- name: io.k8s.apimachinery.pkg.apis.meta.v1.LabelSelector
+  map:
+    fields:
+    - name: matchExpressions
+      type:
+        list:
+          elementType:
+            namedType: io.k8s.apimachinery.pkg.apis.meta.v1.LabelSelectorRequirement
+          elementRelationship: atomic
+    - name: matchLabels
+      type:
+        map:
+          elementType:
+            scalar: string
+    elementRelationship: atomic
+- name: io.k8s.apimachinery.pkg.apis.meta.v1.LabelSelectorRequirement
+  map:
+    fields:
+    - name: key
+      type:
+        scalar: string
+      default: ""
+    - name: operator
+      type:
+        scalar: string
+      default: ""
+    - name: values
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: atomic
+- name: io.k8s.apimachinery.pkg.apis.meta.v1.ManagedFieldsEntry
+  map:
+    fields:
+    - name: apiVersion
+      type:
+        scalar: string
+    - name: fieldsType
+      type:
+        scalar: string
+    - name: fieldsV1
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.FieldsV1
+    - name: manager
+      type:
+        scalar: string
+    - name: operation
+      type:
+        scalar: string
+    - name: subresource
+      type:
+        scalar: string
+    - name: time
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Time
+- name: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
+  scalar: untyped
+- name: io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta
+  map:
+    fields:
+    - name: annotations
+      type:
+        map:
+          elementType:
+            scalar: string
+    - name: creationTimestamp
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Time
+    - name: deletionGracePeriodSeconds
+      type:
+        scalar: numeric
+    - name: deletionTimestamp
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Time
+    - name: finalizers
+      type:
+        list:
+          elementType:
+            scalar: string
+          elementRelationship: associative
+    - name: generateName
+      type:
+        scalar: string
+    - name: generation
+      type:
+        scalar: numeric
+    - name: labels
+      type:
+        map:
+          elementType:
+            scalar: string
+    - name: managedFields
+      type:
+        list:
+          elementType:
+            namedType: io.k8s.apimachinery.pkg.apis.meta.v1.ManagedFieldsEntry
+          elementRelationship: atomic
+    - name: name
+      type:
+        scalar: string
+    - name: namespace
+      type:
+        scalar: string
+    - name: ownerReferences
+      type:
+        list:
+          elementType:
+            namedType: io.k8s.apimachinery.pkg.apis.meta.v1.OwnerReference
+          elementRelationship: associative
+          keys:
+          - uid
+    - name: resourceVersion
+      type:
+        scalar: string
+    - name: selfLink
+      type:
+        scalar: string
+    - name: uid
+      type:
+        scalar: string
+- name: io.k8s.apimachinery.pkg.apis.meta.v1.OwnerReference
+  map:
+    fields:
+    - name: apiVersion
+      type:
+        scalar: string
+      default: ""
+    - name: blockOwnerDeletion
+      type:
+        scalar: boolean
+    - name: controller
+      type:
+        scalar: boolean
+    - name: kind
+      type:
+        scalar: string
+      default: ""
+    - name: name
+      type:
+        scalar: string
+      default: ""
+    - name: uid
+      type:
+        scalar: string
+      default: ""
+    elementRelationship: atomic
+- name: io.k8s.apimachinery.pkg.apis.meta.v1.Time
+  scalar: untyped
 - name: __untyped_atomic_
   scalar: untyped
   list:

@@ -6,8 +6,11 @@
 package v1alpha1
 
 import (
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	internal "github.com/altairalabs/omnia-sandboxes/generated/applyconfiguration/internal"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	types "k8s.io/apimachinery/pkg/types"
+	managedfields "k8s.io/apimachinery/pkg/util/managedfields"
 	v1 "k8s.io/client-go/applyconfigurations/meta/v1"
 )
 
@@ -33,6 +36,41 @@ func Agent(name, namespace string) *AgentApplyConfiguration {
 	b.WithKind("Agent")
 	b.WithAPIVersion("sandbox.omnia/v1alpha1")
 	return b
+}
+
+// ExtractAgentFrom extracts the applied configuration owned by fieldManager from
+// agent for the specified subresource. Pass an empty string for subresource to extract
+// the main resource. Common subresources include "status", "scale", etc.
+// agent must be a unmodified Agent API object that was retrieved from the Kubernetes API.
+// ExtractAgentFrom provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractAgentFrom(agent *sandboxv1alpha1.Agent, fieldManager string, subresource string) (*AgentApplyConfiguration, error) {
+	b := &AgentApplyConfiguration{}
+	err := managedfields.ExtractInto(agent, internal.Parser().Type("omnia.sandbox.v1alpha1.Agent"), fieldManager, b, subresource)
+	if err != nil {
+		return nil, err
+	}
+	b.WithName(agent.Name)
+	b.WithNamespace(agent.Namespace)
+
+	b.WithKind("Agent")
+	b.WithAPIVersion("sandbox.omnia/v1alpha1")
+	return b, nil
+}
+
+// ExtractAgent extracts the applied configuration owned by fieldManager from
+// agent. If no managedFields are found in agent for fieldManager, a
+// AgentApplyConfiguration is returned with only the Name, Namespace (if applicable),
+// APIVersion and Kind populated. It is possible that no managed fields were found for because other
+// field managers have taken ownership of all the fields previously owned by fieldManager, or because
+// the fieldManager never owned fields any fields.
+// agent must be a unmodified Agent API object that was retrieved from the Kubernetes API.
+// ExtractAgent provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractAgent(agent *sandboxv1alpha1.Agent, fieldManager string) (*AgentApplyConfiguration, error) {
+	return ExtractAgentFrom(agent, fieldManager, "")
 }
 
 func (b AgentApplyConfiguration) IsApplyConfiguration() {}

@@ -6,8 +6,11 @@
 package v1alpha1
 
 import (
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	internal "github.com/altairalabs/omnia-sandboxes/generated/applyconfiguration/internal"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	types "k8s.io/apimachinery/pkg/types"
+	managedfields "k8s.io/apimachinery/pkg/util/managedfields"
 	v1 "k8s.io/client-go/applyconfigurations/meta/v1"
 )
 
@@ -32,6 +35,40 @@ func AgentRevocation(name string) *AgentRevocationApplyConfiguration {
 	b.WithKind("AgentRevocation")
 	b.WithAPIVersion("sandbox.omnia/v1alpha1")
 	return b
+}
+
+// ExtractAgentRevocationFrom extracts the applied configuration owned by fieldManager from
+// agentRevocation for the specified subresource. Pass an empty string for subresource to extract
+// the main resource. Common subresources include "status", "scale", etc.
+// agentRevocation must be a unmodified AgentRevocation API object that was retrieved from the Kubernetes API.
+// ExtractAgentRevocationFrom provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractAgentRevocationFrom(agentRevocation *sandboxv1alpha1.AgentRevocation, fieldManager string, subresource string) (*AgentRevocationApplyConfiguration, error) {
+	b := &AgentRevocationApplyConfiguration{}
+	err := managedfields.ExtractInto(agentRevocation, internal.Parser().Type("omnia.sandbox.v1alpha1.AgentRevocation"), fieldManager, b, subresource)
+	if err != nil {
+		return nil, err
+	}
+	b.WithName(agentRevocation.Name)
+
+	b.WithKind("AgentRevocation")
+	b.WithAPIVersion("sandbox.omnia/v1alpha1")
+	return b, nil
+}
+
+// ExtractAgentRevocation extracts the applied configuration owned by fieldManager from
+// agentRevocation. If no managedFields are found in agentRevocation for fieldManager, a
+// AgentRevocationApplyConfiguration is returned with only the Name, Namespace (if applicable),
+// APIVersion and Kind populated. It is possible that no managed fields were found for because other
+// field managers have taken ownership of all the fields previously owned by fieldManager, or because
+// the fieldManager never owned fields any fields.
+// agentRevocation must be a unmodified AgentRevocation API object that was retrieved from the Kubernetes API.
+// ExtractAgentRevocation provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractAgentRevocation(agentRevocation *sandboxv1alpha1.AgentRevocation, fieldManager string) (*AgentRevocationApplyConfiguration, error) {
+	return ExtractAgentRevocationFrom(agentRevocation, fieldManager, "")
 }
 
 func (b AgentRevocationApplyConfiguration) IsApplyConfiguration() {}

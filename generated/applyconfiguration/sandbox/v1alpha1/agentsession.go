@@ -6,8 +6,11 @@
 package v1alpha1
 
 import (
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	internal "github.com/altairalabs/omnia-sandboxes/generated/applyconfiguration/internal"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	types "k8s.io/apimachinery/pkg/types"
+	managedfields "k8s.io/apimachinery/pkg/util/managedfields"
 	v1 "k8s.io/client-go/applyconfigurations/meta/v1"
 )
 
@@ -35,6 +38,59 @@ func AgentSession(name, namespace string) *AgentSessionApplyConfiguration {
 	b.WithKind("AgentSession")
 	b.WithAPIVersion("sandbox.omnia/v1alpha1")
 	return b
+}
+
+// ExtractAgentSessionFrom extracts the applied configuration owned by fieldManager from
+// agentSession for the specified subresource. Pass an empty string for subresource to extract
+// the main resource. Common subresources include "status", "scale", etc.
+// agentSession must be a unmodified AgentSession API object that was retrieved from the Kubernetes API.
+// ExtractAgentSessionFrom provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractAgentSessionFrom(agentSession *sandboxv1alpha1.AgentSession, fieldManager string, subresource string) (*AgentSessionApplyConfiguration, error) {
+	b := &AgentSessionApplyConfiguration{}
+	err := managedfields.ExtractInto(agentSession, internal.Parser().Type("omnia.sandbox.v1alpha1.AgentSession"), fieldManager, b, subresource)
+	if err != nil {
+		return nil, err
+	}
+	b.WithName(agentSession.Name)
+	b.WithNamespace(agentSession.Namespace)
+
+	b.WithKind("AgentSession")
+	b.WithAPIVersion("sandbox.omnia/v1alpha1")
+	return b, nil
+}
+
+// ExtractAgentSession extracts the applied configuration owned by fieldManager from
+// agentSession. If no managedFields are found in agentSession for fieldManager, a
+// AgentSessionApplyConfiguration is returned with only the Name, Namespace (if applicable),
+// APIVersion and Kind populated. It is possible that no managed fields were found for because other
+// field managers have taken ownership of all the fields previously owned by fieldManager, or because
+// the fieldManager never owned fields any fields.
+// agentSession must be a unmodified AgentSession API object that was retrieved from the Kubernetes API.
+// ExtractAgentSession provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractAgentSession(agentSession *sandboxv1alpha1.AgentSession, fieldManager string) (*AgentSessionApplyConfiguration, error) {
+	return ExtractAgentSessionFrom(agentSession, fieldManager, "")
+}
+
+// ExtractAgentSessionActivity extracts the applied configuration owned by fieldManager from
+// agentSession for the activity subresource.
+func ExtractAgentSessionActivity(agentSession *sandboxv1alpha1.AgentSession, fieldManager string) (*AgentSessionApplyConfiguration, error) {
+	return ExtractAgentSessionFrom(agentSession, fieldManager, "activity")
+}
+
+// ExtractAgentSessionResult extracts the applied configuration owned by fieldManager from
+// agentSession for the result subresource.
+func ExtractAgentSessionResult(agentSession *sandboxv1alpha1.AgentSession, fieldManager string) (*AgentSessionApplyConfiguration, error) {
+	return ExtractAgentSessionFrom(agentSession, fieldManager, "result")
+}
+
+// ExtractAgentSessionStatus extracts the applied configuration owned by fieldManager from
+// agentSession for the status subresource.
+func ExtractAgentSessionStatus(agentSession *sandboxv1alpha1.AgentSession, fieldManager string) (*AgentSessionApplyConfiguration, error) {
+	return ExtractAgentSessionFrom(agentSession, fieldManager, "status")
 }
 
 func (b AgentSessionApplyConfiguration) IsApplyConfiguration() {}

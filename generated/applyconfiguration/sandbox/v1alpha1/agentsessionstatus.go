@@ -53,7 +53,8 @@ type AgentSessionStatusApplyConfiguration struct {
 	Reported *ReportedResultApplyConfiguration `json:"reported,omitempty"`
 	// outcome describes how the session ended. Its result is set once.
 	Outcome *SessionOutcomeApplyConfiguration `json:"outcome,omitempty"`
-	// conditions are Ready, TokenReady, TTLClamped, SovereigntyViolation, and the Sandbox's EgressResolved and IsolationWeakened.
+	// conditions are Ready, Stalled, TokenReady, TTLClamped, SovereigntyViolation, and the Sandbox's EgressResolved and
+	// IsolationWeakened.
 	Conditions []metav1.ConditionApplyConfiguration `json:"conditions,omitempty"`
 }
 

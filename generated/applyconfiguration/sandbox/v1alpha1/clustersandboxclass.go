@@ -6,8 +6,11 @@
 package v1alpha1
 
 import (
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	internal "github.com/altairalabs/omnia-sandboxes/generated/applyconfiguration/internal"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	types "k8s.io/apimachinery/pkg/types"
+	managedfields "k8s.io/apimachinery/pkg/util/managedfields"
 	v1 "k8s.io/client-go/applyconfigurations/meta/v1"
 )
 
@@ -31,6 +34,40 @@ func ClusterSandboxClass(name string) *ClusterSandboxClassApplyConfiguration {
 	b.WithKind("ClusterSandboxClass")
 	b.WithAPIVersion("sandbox.omnia/v1alpha1")
 	return b
+}
+
+// ExtractClusterSandboxClassFrom extracts the applied configuration owned by fieldManager from
+// clusterSandboxClass for the specified subresource. Pass an empty string for subresource to extract
+// the main resource. Common subresources include "status", "scale", etc.
+// clusterSandboxClass must be a unmodified ClusterSandboxClass API object that was retrieved from the Kubernetes API.
+// ExtractClusterSandboxClassFrom provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractClusterSandboxClassFrom(clusterSandboxClass *sandboxv1alpha1.ClusterSandboxClass, fieldManager string, subresource string) (*ClusterSandboxClassApplyConfiguration, error) {
+	b := &ClusterSandboxClassApplyConfiguration{}
+	err := managedfields.ExtractInto(clusterSandboxClass, internal.Parser().Type("omnia.sandbox.v1alpha1.ClusterSandboxClass"), fieldManager, b, subresource)
+	if err != nil {
+		return nil, err
+	}
+	b.WithName(clusterSandboxClass.Name)
+
+	b.WithKind("ClusterSandboxClass")
+	b.WithAPIVersion("sandbox.omnia/v1alpha1")
+	return b, nil
+}
+
+// ExtractClusterSandboxClass extracts the applied configuration owned by fieldManager from
+// clusterSandboxClass. If no managedFields are found in clusterSandboxClass for fieldManager, a
+// ClusterSandboxClassApplyConfiguration is returned with only the Name, Namespace (if applicable),
+// APIVersion and Kind populated. It is possible that no managed fields were found for because other
+// field managers have taken ownership of all the fields previously owned by fieldManager, or because
+// the fieldManager never owned fields any fields.
+// clusterSandboxClass must be a unmodified ClusterSandboxClass API object that was retrieved from the Kubernetes API.
+// ExtractClusterSandboxClass provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractClusterSandboxClass(clusterSandboxClass *sandboxv1alpha1.ClusterSandboxClass, fieldManager string) (*ClusterSandboxClassApplyConfiguration, error) {
+	return ExtractClusterSandboxClassFrom(clusterSandboxClass, fieldManager, "")
 }
 
 func (b ClusterSandboxClassApplyConfiguration) IsApplyConfiguration() {}

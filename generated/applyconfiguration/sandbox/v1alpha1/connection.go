@@ -6,8 +6,11 @@
 package v1alpha1
 
 import (
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	internal "github.com/altairalabs/omnia-sandboxes/generated/applyconfiguration/internal"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	types "k8s.io/apimachinery/pkg/types"
+	managedfields "k8s.io/apimachinery/pkg/util/managedfields"
 	v1 "k8s.io/client-go/applyconfigurations/meta/v1"
 )
 
@@ -37,6 +40,47 @@ func Connection(name, namespace string) *ConnectionApplyConfiguration {
 	b.WithKind("Connection")
 	b.WithAPIVersion("sandbox.omnia/v1alpha1")
 	return b
+}
+
+// ExtractConnectionFrom extracts the applied configuration owned by fieldManager from
+// connection for the specified subresource. Pass an empty string for subresource to extract
+// the main resource. Common subresources include "status", "scale", etc.
+// connection must be a unmodified Connection API object that was retrieved from the Kubernetes API.
+// ExtractConnectionFrom provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractConnectionFrom(connection *sandboxv1alpha1.Connection, fieldManager string, subresource string) (*ConnectionApplyConfiguration, error) {
+	b := &ConnectionApplyConfiguration{}
+	err := managedfields.ExtractInto(connection, internal.Parser().Type("omnia.sandbox.v1alpha1.Connection"), fieldManager, b, subresource)
+	if err != nil {
+		return nil, err
+	}
+	b.WithName(connection.Name)
+	b.WithNamespace(connection.Namespace)
+
+	b.WithKind("Connection")
+	b.WithAPIVersion("sandbox.omnia/v1alpha1")
+	return b, nil
+}
+
+// ExtractConnection extracts the applied configuration owned by fieldManager from
+// connection. If no managedFields are found in connection for fieldManager, a
+// ConnectionApplyConfiguration is returned with only the Name, Namespace (if applicable),
+// APIVersion and Kind populated. It is possible that no managed fields were found for because other
+// field managers have taken ownership of all the fields previously owned by fieldManager, or because
+// the fieldManager never owned fields any fields.
+// connection must be a unmodified Connection API object that was retrieved from the Kubernetes API.
+// ExtractConnection provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractConnection(connection *sandboxv1alpha1.Connection, fieldManager string) (*ConnectionApplyConfiguration, error) {
+	return ExtractConnectionFrom(connection, fieldManager, "")
+}
+
+// ExtractConnectionStatus extracts the applied configuration owned by fieldManager from
+// connection for the status subresource.
+func ExtractConnectionStatus(connection *sandboxv1alpha1.Connection, fieldManager string) (*ConnectionApplyConfiguration, error) {
+	return ExtractConnectionFrom(connection, fieldManager, "status")
 }
 
 func (b ConnectionApplyConfiguration) IsApplyConfiguration() {}

@@ -6,8 +6,11 @@
 package v1alpha1
 
 import (
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	internal "github.com/altairalabs/omnia-sandboxes/generated/applyconfiguration/internal"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	types "k8s.io/apimachinery/pkg/types"
+	managedfields "k8s.io/apimachinery/pkg/util/managedfields"
 	v1 "k8s.io/client-go/applyconfigurations/meta/v1"
 )
 
@@ -33,6 +36,41 @@ func ConnectionSession(name, namespace string) *ConnectionSessionApplyConfigurat
 	b.WithKind("ConnectionSession")
 	b.WithAPIVersion("sandbox.omnia/v1alpha1")
 	return b
+}
+
+// ExtractConnectionSessionFrom extracts the applied configuration owned by fieldManager from
+// connectionSession for the specified subresource. Pass an empty string for subresource to extract
+// the main resource. Common subresources include "status", "scale", etc.
+// connectionSession must be a unmodified ConnectionSession API object that was retrieved from the Kubernetes API.
+// ExtractConnectionSessionFrom provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractConnectionSessionFrom(connectionSession *sandboxv1alpha1.ConnectionSession, fieldManager string, subresource string) (*ConnectionSessionApplyConfiguration, error) {
+	b := &ConnectionSessionApplyConfiguration{}
+	err := managedfields.ExtractInto(connectionSession, internal.Parser().Type("omnia.sandbox.v1alpha1.ConnectionSession"), fieldManager, b, subresource)
+	if err != nil {
+		return nil, err
+	}
+	b.WithName(connectionSession.Name)
+	b.WithNamespace(connectionSession.Namespace)
+
+	b.WithKind("ConnectionSession")
+	b.WithAPIVersion("sandbox.omnia/v1alpha1")
+	return b, nil
+}
+
+// ExtractConnectionSession extracts the applied configuration owned by fieldManager from
+// connectionSession. If no managedFields are found in connectionSession for fieldManager, a
+// ConnectionSessionApplyConfiguration is returned with only the Name, Namespace (if applicable),
+// APIVersion and Kind populated. It is possible that no managed fields were found for because other
+// field managers have taken ownership of all the fields previously owned by fieldManager, or because
+// the fieldManager never owned fields any fields.
+// connectionSession must be a unmodified ConnectionSession API object that was retrieved from the Kubernetes API.
+// ExtractConnectionSession provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractConnectionSession(connectionSession *sandboxv1alpha1.ConnectionSession, fieldManager string) (*ConnectionSessionApplyConfiguration, error) {
+	return ExtractConnectionSessionFrom(connectionSession, fieldManager, "")
 }
 
 func (b ConnectionSessionApplyConfiguration) IsApplyConfiguration() {}

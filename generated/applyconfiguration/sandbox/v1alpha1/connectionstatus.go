@@ -14,9 +14,12 @@ import (
 //
 // ConnectionStatus is the state of a Connection, as reported by its egress proxies.
 type ConnectionStatusApplyConfiguration struct {
-	// conditions include Ready. It is Unknown until a sandbox uses the Connection, because only the egress proxy reads the Secrets.
-	// With browserSession, it shows whether someone has signed in.
+	// conditions are Ready, CredentialsChecked and Stalled. A Connection with credentials has no Ready until a sandbox
+	// uses it, because only the egress proxy reads the Secrets. With browserSession, Ready shows whether someone has
+	// signed in.
 	Conditions []v1.ConditionApplyConfiguration `json:"conditions,omitempty"`
+	// observedGeneration is the generation that the conditions describe; 0 until the server has looked at the Connection.
+	ObservedGeneration *int64 `json:"observedGeneration,omitempty"`
 }
 
 // ConnectionStatusApplyConfiguration constructs a declarative configuration of the ConnectionStatus type for use with
@@ -35,5 +38,13 @@ func (b *ConnectionStatusApplyConfiguration) WithConditions(values ...*v1.Condit
 		}
 		b.Conditions = append(b.Conditions, *values[i])
 	}
+	return b
+}
+
+// WithObservedGeneration sets the ObservedGeneration field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the ObservedGeneration field is set to the value of the last call.
+func (b *ConnectionStatusApplyConfiguration) WithObservedGeneration(value int64) *ConnectionStatusApplyConfiguration {
+	b.ObservedGeneration = &value
 	return b
 }

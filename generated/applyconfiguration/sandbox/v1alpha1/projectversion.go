@@ -6,8 +6,11 @@
 package v1alpha1
 
 import (
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	internal "github.com/altairalabs/omnia-sandboxes/generated/applyconfiguration/internal"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	types "k8s.io/apimachinery/pkg/types"
+	managedfields "k8s.io/apimachinery/pkg/util/managedfields"
 	v1 "k8s.io/client-go/applyconfigurations/meta/v1"
 )
 
@@ -36,6 +39,77 @@ func ProjectVersion(name, namespace string) *ProjectVersionApplyConfiguration {
 	b.WithKind("ProjectVersion")
 	b.WithAPIVersion("sandbox.omnia/v1alpha1")
 	return b
+}
+
+// ExtractProjectVersionFrom extracts the applied configuration owned by fieldManager from
+// projectVersion for the specified subresource. Pass an empty string for subresource to extract
+// the main resource. Common subresources include "status", "scale", etc.
+// projectVersion must be a unmodified ProjectVersion API object that was retrieved from the Kubernetes API.
+// ExtractProjectVersionFrom provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractProjectVersionFrom(projectVersion *sandboxv1alpha1.ProjectVersion, fieldManager string, subresource string) (*ProjectVersionApplyConfiguration, error) {
+	b := &ProjectVersionApplyConfiguration{}
+	err := managedfields.ExtractInto(projectVersion, internal.Parser().Type("omnia.sandbox.v1alpha1.ProjectVersion"), fieldManager, b, subresource)
+	if err != nil {
+		return nil, err
+	}
+	b.WithName(projectVersion.Name)
+	b.WithNamespace(projectVersion.Namespace)
+
+	b.WithKind("ProjectVersion")
+	b.WithAPIVersion("sandbox.omnia/v1alpha1")
+	return b, nil
+}
+
+// ExtractProjectVersion extracts the applied configuration owned by fieldManager from
+// projectVersion. If no managedFields are found in projectVersion for fieldManager, a
+// ProjectVersionApplyConfiguration is returned with only the Name, Namespace (if applicable),
+// APIVersion and Kind populated. It is possible that no managed fields were found for because other
+// field managers have taken ownership of all the fields previously owned by fieldManager, or because
+// the fieldManager never owned fields any fields.
+// projectVersion must be a unmodified ProjectVersion API object that was retrieved from the Kubernetes API.
+// ExtractProjectVersion provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractProjectVersion(projectVersion *sandboxv1alpha1.ProjectVersion, fieldManager string) (*ProjectVersionApplyConfiguration, error) {
+	return ExtractProjectVersionFrom(projectVersion, fieldManager, "")
+}
+
+// ExtractProjectVersionApprove extracts the applied configuration owned by fieldManager from
+// projectVersion for the approve subresource.
+func ExtractProjectVersionApprove(projectVersion *sandboxv1alpha1.ProjectVersion, fieldManager string) (*ProjectVersionApplyConfiguration, error) {
+	return ExtractProjectVersionFrom(projectVersion, fieldManager, "approve")
+}
+
+// ExtractProjectVersionOutcome extracts the applied configuration owned by fieldManager from
+// projectVersion for the outcome subresource.
+func ExtractProjectVersionOutcome(projectVersion *sandboxv1alpha1.ProjectVersion, fieldManager string) (*ProjectVersionApplyConfiguration, error) {
+	return ExtractProjectVersionFrom(projectVersion, fieldManager, "outcome")
+}
+
+// ExtractProjectVersionReject extracts the applied configuration owned by fieldManager from
+// projectVersion for the reject subresource.
+func ExtractProjectVersionReject(projectVersion *sandboxv1alpha1.ProjectVersion, fieldManager string) (*ProjectVersionApplyConfiguration, error) {
+	return ExtractProjectVersionFrom(projectVersion, fieldManager, "reject")
+}
+
+// ExtractProjectVersionRetry extracts the applied configuration owned by fieldManager from
+// projectVersion for the retry subresource.
+func ExtractProjectVersionRetry(projectVersion *sandboxv1alpha1.ProjectVersion, fieldManager string) (*ProjectVersionApplyConfiguration, error) {
+	return ExtractProjectVersionFrom(projectVersion, fieldManager, "retry")
+}
+
+// ExtractProjectVersionReview extracts the applied configuration owned by fieldManager from
+// projectVersion for the review subresource.
+func ExtractProjectVersionReview(projectVersion *sandboxv1alpha1.ProjectVersion, fieldManager string) (*ProjectVersionApplyConfiguration, error) {
+	return ExtractProjectVersionFrom(projectVersion, fieldManager, "review")
+}
+
+// ExtractProjectVersionUndo extracts the applied configuration owned by fieldManager from
+// projectVersion for the undo subresource.
+func ExtractProjectVersionUndo(projectVersion *sandboxv1alpha1.ProjectVersion, fieldManager string) (*ProjectVersionApplyConfiguration, error) {
+	return ExtractProjectVersionFrom(projectVersion, fieldManager, "undo")
 }
 
 func (b ProjectVersionApplyConfiguration) IsApplyConfiguration() {}

@@ -6,8 +6,11 @@
 package v1alpha1
 
 import (
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	internal "github.com/altairalabs/omnia-sandboxes/generated/applyconfiguration/internal"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	types "k8s.io/apimachinery/pkg/types"
+	managedfields "k8s.io/apimachinery/pkg/util/managedfields"
 	v1 "k8s.io/client-go/applyconfigurations/meta/v1"
 )
 
@@ -36,6 +39,53 @@ func SandboxBuild(name, namespace string) *SandboxBuildApplyConfiguration {
 	b.WithKind("SandboxBuild")
 	b.WithAPIVersion("sandbox.omnia/v1alpha1")
 	return b
+}
+
+// ExtractSandboxBuildFrom extracts the applied configuration owned by fieldManager from
+// sandboxBuild for the specified subresource. Pass an empty string for subresource to extract
+// the main resource. Common subresources include "status", "scale", etc.
+// sandboxBuild must be a unmodified SandboxBuild API object that was retrieved from the Kubernetes API.
+// ExtractSandboxBuildFrom provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractSandboxBuildFrom(sandboxBuild *sandboxv1alpha1.SandboxBuild, fieldManager string, subresource string) (*SandboxBuildApplyConfiguration, error) {
+	b := &SandboxBuildApplyConfiguration{}
+	err := managedfields.ExtractInto(sandboxBuild, internal.Parser().Type("omnia.sandbox.v1alpha1.SandboxBuild"), fieldManager, b, subresource)
+	if err != nil {
+		return nil, err
+	}
+	b.WithName(sandboxBuild.Name)
+	b.WithNamespace(sandboxBuild.Namespace)
+
+	b.WithKind("SandboxBuild")
+	b.WithAPIVersion("sandbox.omnia/v1alpha1")
+	return b, nil
+}
+
+// ExtractSandboxBuild extracts the applied configuration owned by fieldManager from
+// sandboxBuild. If no managedFields are found in sandboxBuild for fieldManager, a
+// SandboxBuildApplyConfiguration is returned with only the Name, Namespace (if applicable),
+// APIVersion and Kind populated. It is possible that no managed fields were found for because other
+// field managers have taken ownership of all the fields previously owned by fieldManager, or because
+// the fieldManager never owned fields any fields.
+// sandboxBuild must be a unmodified SandboxBuild API object that was retrieved from the Kubernetes API.
+// ExtractSandboxBuild provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractSandboxBuild(sandboxBuild *sandboxv1alpha1.SandboxBuild, fieldManager string) (*SandboxBuildApplyConfiguration, error) {
+	return ExtractSandboxBuildFrom(sandboxBuild, fieldManager, "")
+}
+
+// ExtractSandboxBuildProgress extracts the applied configuration owned by fieldManager from
+// sandboxBuild for the progress subresource.
+func ExtractSandboxBuildProgress(sandboxBuild *sandboxv1alpha1.SandboxBuild, fieldManager string) (*SandboxBuildApplyConfiguration, error) {
+	return ExtractSandboxBuildFrom(sandboxBuild, fieldManager, "progress")
+}
+
+// ExtractSandboxBuildStart extracts the applied configuration owned by fieldManager from
+// sandboxBuild for the start subresource.
+func ExtractSandboxBuildStart(sandboxBuild *sandboxv1alpha1.SandboxBuild, fieldManager string) (*SandboxBuildApplyConfiguration, error) {
+	return ExtractSandboxBuildFrom(sandboxBuild, fieldManager, "start")
 }
 
 func (b SandboxBuildApplyConfiguration) IsApplyConfiguration() {}

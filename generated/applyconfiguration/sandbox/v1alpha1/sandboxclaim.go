@@ -6,8 +6,11 @@
 package v1alpha1
 
 import (
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	internal "github.com/altairalabs/omnia-sandboxes/generated/applyconfiguration/internal"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	types "k8s.io/apimachinery/pkg/types"
+	managedfields "k8s.io/apimachinery/pkg/util/managedfields"
 	v1 "k8s.io/client-go/applyconfigurations/meta/v1"
 )
 
@@ -35,6 +38,107 @@ func SandboxClaim(name, namespace string) *SandboxClaimApplyConfiguration {
 	b.WithKind("SandboxClaim")
 	b.WithAPIVersion("sandbox.omnia/v1alpha1")
 	return b
+}
+
+// ExtractSandboxClaimFrom extracts the applied configuration owned by fieldManager from
+// sandboxClaim for the specified subresource. Pass an empty string for subresource to extract
+// the main resource. Common subresources include "status", "scale", etc.
+// sandboxClaim must be a unmodified SandboxClaim API object that was retrieved from the Kubernetes API.
+// ExtractSandboxClaimFrom provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractSandboxClaimFrom(sandboxClaim *sandboxv1alpha1.SandboxClaim, fieldManager string, subresource string) (*SandboxClaimApplyConfiguration, error) {
+	b := &SandboxClaimApplyConfiguration{}
+	err := managedfields.ExtractInto(sandboxClaim, internal.Parser().Type("omnia.sandbox.v1alpha1.SandboxClaim"), fieldManager, b, subresource)
+	if err != nil {
+		return nil, err
+	}
+	b.WithName(sandboxClaim.Name)
+	b.WithNamespace(sandboxClaim.Namespace)
+
+	b.WithKind("SandboxClaim")
+	b.WithAPIVersion("sandbox.omnia/v1alpha1")
+	return b, nil
+}
+
+// ExtractSandboxClaim extracts the applied configuration owned by fieldManager from
+// sandboxClaim. If no managedFields are found in sandboxClaim for fieldManager, a
+// SandboxClaimApplyConfiguration is returned with only the Name, Namespace (if applicable),
+// APIVersion and Kind populated. It is possible that no managed fields were found for because other
+// field managers have taken ownership of all the fields previously owned by fieldManager, or because
+// the fieldManager never owned fields any fields.
+// sandboxClaim must be a unmodified SandboxClaim API object that was retrieved from the Kubernetes API.
+// ExtractSandboxClaim provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractSandboxClaim(sandboxClaim *sandboxv1alpha1.SandboxClaim, fieldManager string) (*SandboxClaimApplyConfiguration, error) {
+	return ExtractSandboxClaimFrom(sandboxClaim, fieldManager, "")
+}
+
+// ExtractSandboxClaimAcquire extracts the applied configuration owned by fieldManager from
+// sandboxClaim for the acquire subresource.
+func ExtractSandboxClaimAcquire(sandboxClaim *sandboxv1alpha1.SandboxClaim, fieldManager string) (*SandboxClaimApplyConfiguration, error) {
+	return ExtractSandboxClaimFrom(sandboxClaim, fieldManager, "acquire")
+}
+
+// ExtractSandboxClaimEnrol extracts the applied configuration owned by fieldManager from
+// sandboxClaim for the enrol subresource.
+func ExtractSandboxClaimEnrol(sandboxClaim *sandboxv1alpha1.SandboxClaim, fieldManager string) (*SandboxClaimApplyConfiguration, error) {
+	return ExtractSandboxClaimFrom(sandboxClaim, fieldManager, "enrol")
+}
+
+// ExtractSandboxClaimHosts extracts the applied configuration owned by fieldManager from
+// sandboxClaim for the hosts subresource.
+func ExtractSandboxClaimHosts(sandboxClaim *sandboxv1alpha1.SandboxClaim, fieldManager string) (*SandboxClaimApplyConfiguration, error) {
+	return ExtractSandboxClaimFrom(sandboxClaim, fieldManager, "hosts")
+}
+
+// ExtractSandboxClaimPreview extracts the applied configuration owned by fieldManager from
+// sandboxClaim for the preview subresource.
+func ExtractSandboxClaimPreview(sandboxClaim *sandboxv1alpha1.SandboxClaim, fieldManager string) (*SandboxClaimApplyConfiguration, error) {
+	return ExtractSandboxClaimFrom(sandboxClaim, fieldManager, "preview")
+}
+
+// ExtractSandboxClaimPropose extracts the applied configuration owned by fieldManager from
+// sandboxClaim for the propose subresource.
+func ExtractSandboxClaimPropose(sandboxClaim *sandboxv1alpha1.SandboxClaim, fieldManager string) (*SandboxClaimApplyConfiguration, error) {
+	return ExtractSandboxClaimFrom(sandboxClaim, fieldManager, "propose")
+}
+
+// ExtractSandboxClaimRelease extracts the applied configuration owned by fieldManager from
+// sandboxClaim for the release subresource.
+func ExtractSandboxClaimRelease(sandboxClaim *sandboxv1alpha1.SandboxClaim, fieldManager string) (*SandboxClaimApplyConfiguration, error) {
+	return ExtractSandboxClaimFrom(sandboxClaim, fieldManager, "release")
+}
+
+// ExtractSandboxClaimSearch extracts the applied configuration owned by fieldManager from
+// sandboxClaim for the search subresource.
+func ExtractSandboxClaimSearch(sandboxClaim *sandboxv1alpha1.SandboxClaim, fieldManager string) (*SandboxClaimApplyConfiguration, error) {
+	return ExtractSandboxClaimFrom(sandboxClaim, fieldManager, "search")
+}
+
+// ExtractSandboxClaimSnapshot extracts the applied configuration owned by fieldManager from
+// sandboxClaim for the snapshot subresource.
+func ExtractSandboxClaimSnapshot(sandboxClaim *sandboxv1alpha1.SandboxClaim, fieldManager string) (*SandboxClaimApplyConfiguration, error) {
+	return ExtractSandboxClaimFrom(sandboxClaim, fieldManager, "snapshot")
+}
+
+// ExtractSandboxClaimStatus extracts the applied configuration owned by fieldManager from
+// sandboxClaim for the status subresource.
+func ExtractSandboxClaimStatus(sandboxClaim *sandboxv1alpha1.SandboxClaim, fieldManager string) (*SandboxClaimApplyConfiguration, error) {
+	return ExtractSandboxClaimFrom(sandboxClaim, fieldManager, "status")
+}
+
+// ExtractSandboxClaimSync extracts the applied configuration owned by fieldManager from
+// sandboxClaim for the sync subresource.
+func ExtractSandboxClaimSync(sandboxClaim *sandboxv1alpha1.SandboxClaim, fieldManager string) (*SandboxClaimApplyConfiguration, error) {
+	return ExtractSandboxClaimFrom(sandboxClaim, fieldManager, "sync")
+}
+
+// ExtractSandboxClaimTouch extracts the applied configuration owned by fieldManager from
+// sandboxClaim for the touch subresource.
+func ExtractSandboxClaimTouch(sandboxClaim *sandboxv1alpha1.SandboxClaim, fieldManager string) (*SandboxClaimApplyConfiguration, error) {
+	return ExtractSandboxClaimFrom(sandboxClaim, fieldManager, "touch")
 }
 
 func (b SandboxClaimApplyConfiguration) IsApplyConfiguration() {}

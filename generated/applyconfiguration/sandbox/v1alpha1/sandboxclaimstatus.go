@@ -17,7 +17,7 @@ import (
 //
 // SandboxClaimStatus is the observed state of a claim.
 type SandboxClaimStatusApplyConfiguration struct {
-	// observedGeneration is the generation that the controller last acted on.
+	// observedGeneration is the generation that the controller last acted on; 0 until it has seen the claim.
 	ObservedGeneration *int64 `json:"observedGeneration,omitempty"`
 	// phase is Pending, Queued, Bound, Completed or Failed; empty until the controller has first seen the claim.
 	Phase *sandboxv1alpha1.Phase `json:"phase,omitempty"`
@@ -72,6 +72,13 @@ type SandboxClaimStatusApplyConfiguration struct {
 	Replaces *types.UID `json:"replaces,omitempty"`
 	// keyUID is the UID of the SandboxKey with which the claim was created, if any.
 	KeyUID *types.UID `json:"keyUID,omitempty"`
+	// keyName is the name of that key.
+	KeyName *string `json:"keyName,omitempty"`
+	// createdBy is the authenticated user who created the claim, also through the gateway. With a key, it is the
+	// runtime's ServiceAccount. It is unset on an enrolment, and on a claim from before version 0.6.0.
+	CreatedBy *string `json:"createdBy,omitempty"`
+	// allocation is the image and the size of the claim's latest Sandbox; unset if it never had one.
+	Allocation *AllocationApplyConfiguration `json:"allocation,omitempty"`
 	// viewAddress is the host:port of an enrolment's live view. It is set while the enrolment is Bound.
 	ViewAddress *string `json:"viewAddress,omitempty"`
 	// expiresAt is when an enrolment fails if no browser session has been stored by then.
@@ -87,9 +94,9 @@ type SandboxClaimStatusApplyConfiguration struct {
 	SyncError *string `json:"syncError,omitempty"`
 	// lastDisruption is the most recent loss of the sandbox's processes or files; unset if there was none.
 	LastDisruption *DisruptionApplyConfiguration `json:"lastDisruption,omitempty"`
-	// conditions include Ready, and copies of the Sandbox's EgressResolved and IsolationWeakened. A claim created by acquire can
-	// also have ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable. A claim of a class with snapshots can
-	// have SuspensionFailed and ResumeFailed.
+	// conditions include Ready, Stalled, and copies of the Sandbox's EgressResolved and IsolationWeakened. A claim
+	// created by acquire can also have ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable. A claim of a
+	// class with snapshots can have SuspensionFailed and ResumeFailed.
 	Conditions []metav1.ConditionApplyConfiguration `json:"conditions,omitempty"`
 }
 
@@ -294,6 +301,30 @@ func (b *SandboxClaimStatusApplyConfiguration) WithReplaces(value types.UID) *Sa
 // If called multiple times, the KeyUID field is set to the value of the last call.
 func (b *SandboxClaimStatusApplyConfiguration) WithKeyUID(value types.UID) *SandboxClaimStatusApplyConfiguration {
 	b.KeyUID = &value
+	return b
+}
+
+// WithKeyName sets the KeyName field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the KeyName field is set to the value of the last call.
+func (b *SandboxClaimStatusApplyConfiguration) WithKeyName(value string) *SandboxClaimStatusApplyConfiguration {
+	b.KeyName = &value
+	return b
+}
+
+// WithCreatedBy sets the CreatedBy field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the CreatedBy field is set to the value of the last call.
+func (b *SandboxClaimStatusApplyConfiguration) WithCreatedBy(value string) *SandboxClaimStatusApplyConfiguration {
+	b.CreatedBy = &value
+	return b
+}
+
+// WithAllocation sets the Allocation field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Allocation field is set to the value of the last call.
+func (b *SandboxClaimStatusApplyConfiguration) WithAllocation(value *AllocationApplyConfiguration) *SandboxClaimStatusApplyConfiguration {
+	b.Allocation = value
 	return b
 }
 

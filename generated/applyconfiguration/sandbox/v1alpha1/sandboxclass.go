@@ -6,8 +6,11 @@
 package v1alpha1
 
 import (
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	internal "github.com/altairalabs/omnia-sandboxes/generated/applyconfiguration/internal"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	types "k8s.io/apimachinery/pkg/types"
+	managedfields "k8s.io/apimachinery/pkg/util/managedfields"
 	v1 "k8s.io/client-go/applyconfigurations/meta/v1"
 )
 
@@ -33,6 +36,41 @@ func SandboxClass(name, namespace string) *SandboxClassApplyConfiguration {
 	b.WithKind("SandboxClass")
 	b.WithAPIVersion("sandbox.omnia/v1alpha1")
 	return b
+}
+
+// ExtractSandboxClassFrom extracts the applied configuration owned by fieldManager from
+// sandboxClass for the specified subresource. Pass an empty string for subresource to extract
+// the main resource. Common subresources include "status", "scale", etc.
+// sandboxClass must be a unmodified SandboxClass API object that was retrieved from the Kubernetes API.
+// ExtractSandboxClassFrom provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractSandboxClassFrom(sandboxClass *sandboxv1alpha1.SandboxClass, fieldManager string, subresource string) (*SandboxClassApplyConfiguration, error) {
+	b := &SandboxClassApplyConfiguration{}
+	err := managedfields.ExtractInto(sandboxClass, internal.Parser().Type("omnia.sandbox.v1alpha1.SandboxClass"), fieldManager, b, subresource)
+	if err != nil {
+		return nil, err
+	}
+	b.WithName(sandboxClass.Name)
+	b.WithNamespace(sandboxClass.Namespace)
+
+	b.WithKind("SandboxClass")
+	b.WithAPIVersion("sandbox.omnia/v1alpha1")
+	return b, nil
+}
+
+// ExtractSandboxClass extracts the applied configuration owned by fieldManager from
+// sandboxClass. If no managedFields are found in sandboxClass for fieldManager, a
+// SandboxClassApplyConfiguration is returned with only the Name, Namespace (if applicable),
+// APIVersion and Kind populated. It is possible that no managed fields were found for because other
+// field managers have taken ownership of all the fields previously owned by fieldManager, or because
+// the fieldManager never owned fields any fields.
+// sandboxClass must be a unmodified SandboxClass API object that was retrieved from the Kubernetes API.
+// ExtractSandboxClass provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractSandboxClass(sandboxClass *sandboxv1alpha1.SandboxClass, fieldManager string) (*SandboxClassApplyConfiguration, error) {
+	return ExtractSandboxClassFrom(sandboxClass, fieldManager, "")
 }
 
 func (b SandboxClassApplyConfiguration) IsApplyConfiguration() {}

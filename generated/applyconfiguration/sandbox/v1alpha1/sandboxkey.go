@@ -6,8 +6,11 @@
 package v1alpha1
 
 import (
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	internal "github.com/altairalabs/omnia-sandboxes/generated/applyconfiguration/internal"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	types "k8s.io/apimachinery/pkg/types"
+	managedfields "k8s.io/apimachinery/pkg/util/managedfields"
 	v1 "k8s.io/client-go/applyconfigurations/meta/v1"
 )
 
@@ -36,6 +39,41 @@ func SandboxKey(name, namespace string) *SandboxKeyApplyConfiguration {
 	b.WithKind("SandboxKey")
 	b.WithAPIVersion("sandbox.omnia/v1alpha1")
 	return b
+}
+
+// ExtractSandboxKeyFrom extracts the applied configuration owned by fieldManager from
+// sandboxKey for the specified subresource. Pass an empty string for subresource to extract
+// the main resource. Common subresources include "status", "scale", etc.
+// sandboxKey must be a unmodified SandboxKey API object that was retrieved from the Kubernetes API.
+// ExtractSandboxKeyFrom provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractSandboxKeyFrom(sandboxKey *sandboxv1alpha1.SandboxKey, fieldManager string, subresource string) (*SandboxKeyApplyConfiguration, error) {
+	b := &SandboxKeyApplyConfiguration{}
+	err := managedfields.ExtractInto(sandboxKey, internal.Parser().Type("omnia.sandbox.v1alpha1.SandboxKey"), fieldManager, b, subresource)
+	if err != nil {
+		return nil, err
+	}
+	b.WithName(sandboxKey.Name)
+	b.WithNamespace(sandboxKey.Namespace)
+
+	b.WithKind("SandboxKey")
+	b.WithAPIVersion("sandbox.omnia/v1alpha1")
+	return b, nil
+}
+
+// ExtractSandboxKey extracts the applied configuration owned by fieldManager from
+// sandboxKey. If no managedFields are found in sandboxKey for fieldManager, a
+// SandboxKeyApplyConfiguration is returned with only the Name, Namespace (if applicable),
+// APIVersion and Kind populated. It is possible that no managed fields were found for because other
+// field managers have taken ownership of all the fields previously owned by fieldManager, or because
+// the fieldManager never owned fields any fields.
+// sandboxKey must be a unmodified SandboxKey API object that was retrieved from the Kubernetes API.
+// ExtractSandboxKey provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractSandboxKey(sandboxKey *sandboxv1alpha1.SandboxKey, fieldManager string) (*SandboxKeyApplyConfiguration, error) {
+	return ExtractSandboxKeyFrom(sandboxKey, fieldManager, "")
 }
 
 func (b SandboxKeyApplyConfiguration) IsApplyConfiguration() {}

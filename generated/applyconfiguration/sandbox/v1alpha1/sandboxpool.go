@@ -6,8 +6,11 @@
 package v1alpha1
 
 import (
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	internal "github.com/altairalabs/omnia-sandboxes/generated/applyconfiguration/internal"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	types "k8s.io/apimachinery/pkg/types"
+	managedfields "k8s.io/apimachinery/pkg/util/managedfields"
 	v1 "k8s.io/client-go/applyconfigurations/meta/v1"
 )
 
@@ -36,6 +39,53 @@ func SandboxPool(name, namespace string) *SandboxPoolApplyConfiguration {
 	b.WithKind("SandboxPool")
 	b.WithAPIVersion("sandbox.omnia/v1alpha1")
 	return b
+}
+
+// ExtractSandboxPoolFrom extracts the applied configuration owned by fieldManager from
+// sandboxPool for the specified subresource. Pass an empty string for subresource to extract
+// the main resource. Common subresources include "status", "scale", etc.
+// sandboxPool must be a unmodified SandboxPool API object that was retrieved from the Kubernetes API.
+// ExtractSandboxPoolFrom provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractSandboxPoolFrom(sandboxPool *sandboxv1alpha1.SandboxPool, fieldManager string, subresource string) (*SandboxPoolApplyConfiguration, error) {
+	b := &SandboxPoolApplyConfiguration{}
+	err := managedfields.ExtractInto(sandboxPool, internal.Parser().Type("omnia.sandbox.v1alpha1.SandboxPool"), fieldManager, b, subresource)
+	if err != nil {
+		return nil, err
+	}
+	b.WithName(sandboxPool.Name)
+	b.WithNamespace(sandboxPool.Namespace)
+
+	b.WithKind("SandboxPool")
+	b.WithAPIVersion("sandbox.omnia/v1alpha1")
+	return b, nil
+}
+
+// ExtractSandboxPool extracts the applied configuration owned by fieldManager from
+// sandboxPool. If no managedFields are found in sandboxPool for fieldManager, a
+// SandboxPoolApplyConfiguration is returned with only the Name, Namespace (if applicable),
+// APIVersion and Kind populated. It is possible that no managed fields were found for because other
+// field managers have taken ownership of all the fields previously owned by fieldManager, or because
+// the fieldManager never owned fields any fields.
+// sandboxPool must be a unmodified SandboxPool API object that was retrieved from the Kubernetes API.
+// ExtractSandboxPool provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractSandboxPool(sandboxPool *sandboxv1alpha1.SandboxPool, fieldManager string) (*SandboxPoolApplyConfiguration, error) {
+	return ExtractSandboxPoolFrom(sandboxPool, fieldManager, "")
+}
+
+// ExtractSandboxPoolScale extracts the applied configuration owned by fieldManager from
+// sandboxPool for the scale subresource.
+func ExtractSandboxPoolScale(sandboxPool *sandboxv1alpha1.SandboxPool, fieldManager string) (*SandboxPoolApplyConfiguration, error) {
+	return ExtractSandboxPoolFrom(sandboxPool, fieldManager, "scale")
+}
+
+// ExtractSandboxPoolStatus extracts the applied configuration owned by fieldManager from
+// sandboxPool for the status subresource.
+func ExtractSandboxPoolStatus(sandboxPool *sandboxv1alpha1.SandboxPool, fieldManager string) (*SandboxPoolApplyConfiguration, error) {
+	return ExtractSandboxPoolFrom(sandboxPool, fieldManager, "status")
 }
 
 func (b SandboxPoolApplyConfiguration) IsApplyConfiguration() {}

@@ -23,8 +23,10 @@ type SandboxPoolStatusApplyConfiguration struct {
 	// selector selects the pods of the pool's Sandboxes, including those that have since been bound to claims.
 	Selector *string `json:"selector,omitempty"`
 	// conditions include Ready, which explains what the pool is waiting for while it has too few free Sandboxes,
-	// and ReuseUnavailable.
+	// Stalled and ReuseUnavailable.
 	Conditions []v1.ConditionApplyConfiguration `json:"conditions,omitempty"`
+	// observedGeneration is the generation that the conditions describe; 0 until the server has looked at the pool.
+	ObservedGeneration *int64 `json:"observedGeneration,omitempty"`
 }
 
 // SandboxPoolStatusApplyConfiguration constructs a declarative configuration of the SandboxPoolStatus type for use with
@@ -75,5 +77,13 @@ func (b *SandboxPoolStatusApplyConfiguration) WithConditions(values ...*v1.Condi
 		}
 		b.Conditions = append(b.Conditions, *values[i])
 	}
+	return b
+}
+
+// WithObservedGeneration sets the ObservedGeneration field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the ObservedGeneration field is set to the value of the last call.
+func (b *SandboxPoolStatusApplyConfiguration) WithObservedGeneration(value int64) *SandboxPoolStatusApplyConfiguration {
+	b.ObservedGeneration = &value
 	return b
 }

@@ -6,8 +6,11 @@
 package v1alpha1
 
 import (
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	internal "github.com/altairalabs/omnia-sandboxes/generated/applyconfiguration/internal"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	types "k8s.io/apimachinery/pkg/types"
+	managedfields "k8s.io/apimachinery/pkg/util/managedfields"
 	v1 "k8s.io/client-go/applyconfigurations/meta/v1"
 )
 
@@ -33,6 +36,53 @@ func SandboxProject(name, namespace string) *SandboxProjectApplyConfiguration {
 	b.WithKind("SandboxProject")
 	b.WithAPIVersion("sandbox.omnia/v1alpha1")
 	return b
+}
+
+// ExtractSandboxProjectFrom extracts the applied configuration owned by fieldManager from
+// sandboxProject for the specified subresource. Pass an empty string for subresource to extract
+// the main resource. Common subresources include "status", "scale", etc.
+// sandboxProject must be a unmodified SandboxProject API object that was retrieved from the Kubernetes API.
+// ExtractSandboxProjectFrom provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractSandboxProjectFrom(sandboxProject *sandboxv1alpha1.SandboxProject, fieldManager string, subresource string) (*SandboxProjectApplyConfiguration, error) {
+	b := &SandboxProjectApplyConfiguration{}
+	err := managedfields.ExtractInto(sandboxProject, internal.Parser().Type("omnia.sandbox.v1alpha1.SandboxProject"), fieldManager, b, subresource)
+	if err != nil {
+		return nil, err
+	}
+	b.WithName(sandboxProject.Name)
+	b.WithNamespace(sandboxProject.Namespace)
+
+	b.WithKind("SandboxProject")
+	b.WithAPIVersion("sandbox.omnia/v1alpha1")
+	return b, nil
+}
+
+// ExtractSandboxProject extracts the applied configuration owned by fieldManager from
+// sandboxProject. If no managedFields are found in sandboxProject for fieldManager, a
+// SandboxProjectApplyConfiguration is returned with only the Name, Namespace (if applicable),
+// APIVersion and Kind populated. It is possible that no managed fields were found for because other
+// field managers have taken ownership of all the fields previously owned by fieldManager, or because
+// the fieldManager never owned fields any fields.
+// sandboxProject must be a unmodified SandboxProject API object that was retrieved from the Kubernetes API.
+// ExtractSandboxProject provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractSandboxProject(sandboxProject *sandboxv1alpha1.SandboxProject, fieldManager string) (*SandboxProjectApplyConfiguration, error) {
+	return ExtractSandboxProjectFrom(sandboxProject, fieldManager, "")
+}
+
+// ExtractSandboxProjectPull extracts the applied configuration owned by fieldManager from
+// sandboxProject for the pull subresource.
+func ExtractSandboxProjectPull(sandboxProject *sandboxv1alpha1.SandboxProject, fieldManager string) (*SandboxProjectApplyConfiguration, error) {
+	return ExtractSandboxProjectFrom(sandboxProject, fieldManager, "pull")
+}
+
+// ExtractSandboxProjectPush extracts the applied configuration owned by fieldManager from
+// sandboxProject for the push subresource.
+func ExtractSandboxProjectPush(sandboxProject *sandboxv1alpha1.SandboxProject, fieldManager string) (*SandboxProjectApplyConfiguration, error) {
+	return ExtractSandboxProjectFrom(sandboxProject, fieldManager, "push")
 }
 
 func (b SandboxProjectApplyConfiguration) IsApplyConfiguration() {}

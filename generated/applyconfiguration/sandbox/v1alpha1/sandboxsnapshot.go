@@ -6,8 +6,11 @@
 package v1alpha1
 
 import (
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	internal "github.com/altairalabs/omnia-sandboxes/generated/applyconfiguration/internal"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	types "k8s.io/apimachinery/pkg/types"
+	managedfields "k8s.io/apimachinery/pkg/util/managedfields"
 	v1 "k8s.io/client-go/applyconfigurations/meta/v1"
 )
 
@@ -37,6 +40,53 @@ func SandboxSnapshot(name, namespace string) *SandboxSnapshotApplyConfiguration 
 	b.WithKind("SandboxSnapshot")
 	b.WithAPIVersion("sandbox.omnia/v1alpha1")
 	return b
+}
+
+// ExtractSandboxSnapshotFrom extracts the applied configuration owned by fieldManager from
+// sandboxSnapshot for the specified subresource. Pass an empty string for subresource to extract
+// the main resource. Common subresources include "status", "scale", etc.
+// sandboxSnapshot must be a unmodified SandboxSnapshot API object that was retrieved from the Kubernetes API.
+// ExtractSandboxSnapshotFrom provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractSandboxSnapshotFrom(sandboxSnapshot *sandboxv1alpha1.SandboxSnapshot, fieldManager string, subresource string) (*SandboxSnapshotApplyConfiguration, error) {
+	b := &SandboxSnapshotApplyConfiguration{}
+	err := managedfields.ExtractInto(sandboxSnapshot, internal.Parser().Type("omnia.sandbox.v1alpha1.SandboxSnapshot"), fieldManager, b, subresource)
+	if err != nil {
+		return nil, err
+	}
+	b.WithName(sandboxSnapshot.Name)
+	b.WithNamespace(sandboxSnapshot.Namespace)
+
+	b.WithKind("SandboxSnapshot")
+	b.WithAPIVersion("sandbox.omnia/v1alpha1")
+	return b, nil
+}
+
+// ExtractSandboxSnapshot extracts the applied configuration owned by fieldManager from
+// sandboxSnapshot. If no managedFields are found in sandboxSnapshot for fieldManager, a
+// SandboxSnapshotApplyConfiguration is returned with only the Name, Namespace (if applicable),
+// APIVersion and Kind populated. It is possible that no managed fields were found for because other
+// field managers have taken ownership of all the fields previously owned by fieldManager, or because
+// the fieldManager never owned fields any fields.
+// sandboxSnapshot must be a unmodified SandboxSnapshot API object that was retrieved from the Kubernetes API.
+// ExtractSandboxSnapshot provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractSandboxSnapshot(sandboxSnapshot *sandboxv1alpha1.SandboxSnapshot, fieldManager string) (*SandboxSnapshotApplyConfiguration, error) {
+	return ExtractSandboxSnapshotFrom(sandboxSnapshot, fieldManager, "")
+}
+
+// ExtractSandboxSnapshotRemove extracts the applied configuration owned by fieldManager from
+// sandboxSnapshot for the remove subresource.
+func ExtractSandboxSnapshotRemove(sandboxSnapshot *sandboxv1alpha1.SandboxSnapshot, fieldManager string) (*SandboxSnapshotApplyConfiguration, error) {
+	return ExtractSandboxSnapshotFrom(sandboxSnapshot, fieldManager, "remove")
+}
+
+// ExtractSandboxSnapshotSearch extracts the applied configuration owned by fieldManager from
+// sandboxSnapshot for the search subresource.
+func ExtractSandboxSnapshotSearch(sandboxSnapshot *sandboxv1alpha1.SandboxSnapshot, fieldManager string) (*SandboxSnapshotApplyConfiguration, error) {
+	return ExtractSandboxSnapshotFrom(sandboxSnapshot, fieldManager, "search")
 }
 
 func (b SandboxSnapshotApplyConfiguration) IsApplyConfiguration() {}

@@ -6,8 +6,11 @@
 package v1alpha1
 
 import (
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	internal "github.com/altairalabs/omnia-sandboxes/generated/applyconfiguration/internal"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	types "k8s.io/apimachinery/pkg/types"
+	managedfields "k8s.io/apimachinery/pkg/util/managedfields"
 	v1 "k8s.io/client-go/applyconfigurations/meta/v1"
 )
 
@@ -31,6 +34,40 @@ func SovereigntyPolicy(name string) *SovereigntyPolicyApplyConfiguration {
 	b.WithKind("SovereigntyPolicy")
 	b.WithAPIVersion("sandbox.omnia/v1alpha1")
 	return b
+}
+
+// ExtractSovereigntyPolicyFrom extracts the applied configuration owned by fieldManager from
+// sovereigntyPolicy for the specified subresource. Pass an empty string for subresource to extract
+// the main resource. Common subresources include "status", "scale", etc.
+// sovereigntyPolicy must be a unmodified SovereigntyPolicy API object that was retrieved from the Kubernetes API.
+// ExtractSovereigntyPolicyFrom provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractSovereigntyPolicyFrom(sovereigntyPolicy *sandboxv1alpha1.SovereigntyPolicy, fieldManager string, subresource string) (*SovereigntyPolicyApplyConfiguration, error) {
+	b := &SovereigntyPolicyApplyConfiguration{}
+	err := managedfields.ExtractInto(sovereigntyPolicy, internal.Parser().Type("omnia.sandbox.v1alpha1.SovereigntyPolicy"), fieldManager, b, subresource)
+	if err != nil {
+		return nil, err
+	}
+	b.WithName(sovereigntyPolicy.Name)
+
+	b.WithKind("SovereigntyPolicy")
+	b.WithAPIVersion("sandbox.omnia/v1alpha1")
+	return b, nil
+}
+
+// ExtractSovereigntyPolicy extracts the applied configuration owned by fieldManager from
+// sovereigntyPolicy. If no managedFields are found in sovereigntyPolicy for fieldManager, a
+// SovereigntyPolicyApplyConfiguration is returned with only the Name, Namespace (if applicable),
+// APIVersion and Kind populated. It is possible that no managed fields were found for because other
+// field managers have taken ownership of all the fields previously owned by fieldManager, or because
+// the fieldManager never owned fields any fields.
+// sovereigntyPolicy must be a unmodified SovereigntyPolicy API object that was retrieved from the Kubernetes API.
+// ExtractSovereigntyPolicy provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractSovereigntyPolicy(sovereigntyPolicy *sandboxv1alpha1.SovereigntyPolicy, fieldManager string) (*SovereigntyPolicyApplyConfiguration, error) {
+	return ExtractSovereigntyPolicyFrom(sovereigntyPolicy, fieldManager, "")
 }
 
 func (b SovereigntyPolicyApplyConfiguration) IsApplyConfiguration() {}

@@ -6,8 +6,11 @@
 package v1alpha1
 
 import (
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	internal "github.com/altairalabs/omnia-sandboxes/generated/applyconfiguration/internal"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	types "k8s.io/apimachinery/pkg/types"
+	managedfields "k8s.io/apimachinery/pkg/util/managedfields"
 	v1 "k8s.io/client-go/applyconfigurations/meta/v1"
 )
 
@@ -31,6 +34,40 @@ func TrustTier(name string) *TrustTierApplyConfiguration {
 	b.WithKind("TrustTier")
 	b.WithAPIVersion("sandbox.omnia/v1alpha1")
 	return b
+}
+
+// ExtractTrustTierFrom extracts the applied configuration owned by fieldManager from
+// trustTier for the specified subresource. Pass an empty string for subresource to extract
+// the main resource. Common subresources include "status", "scale", etc.
+// trustTier must be a unmodified TrustTier API object that was retrieved from the Kubernetes API.
+// ExtractTrustTierFrom provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractTrustTierFrom(trustTier *sandboxv1alpha1.TrustTier, fieldManager string, subresource string) (*TrustTierApplyConfiguration, error) {
+	b := &TrustTierApplyConfiguration{}
+	err := managedfields.ExtractInto(trustTier, internal.Parser().Type("omnia.sandbox.v1alpha1.TrustTier"), fieldManager, b, subresource)
+	if err != nil {
+		return nil, err
+	}
+	b.WithName(trustTier.Name)
+
+	b.WithKind("TrustTier")
+	b.WithAPIVersion("sandbox.omnia/v1alpha1")
+	return b, nil
+}
+
+// ExtractTrustTier extracts the applied configuration owned by fieldManager from
+// trustTier. If no managedFields are found in trustTier for fieldManager, a
+// TrustTierApplyConfiguration is returned with only the Name, Namespace (if applicable),
+// APIVersion and Kind populated. It is possible that no managed fields were found for because other
+// field managers have taken ownership of all the fields previously owned by fieldManager, or because
+// the fieldManager never owned fields any fields.
+// trustTier must be a unmodified TrustTier API object that was retrieved from the Kubernetes API.
+// ExtractTrustTier provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractTrustTier(trustTier *sandboxv1alpha1.TrustTier, fieldManager string) (*TrustTierApplyConfiguration, error) {
+	return ExtractTrustTierFrom(trustTier, fieldManager, "")
 }
 
 func (b TrustTierApplyConfiguration) IsApplyConfiguration() {}

@@ -6,8 +6,11 @@
 package v1alpha1
 
 import (
+	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	internal "github.com/altairalabs/omnia-sandboxes/generated/applyconfiguration/internal"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	types "k8s.io/apimachinery/pkg/types"
+	managedfields "k8s.io/apimachinery/pkg/util/managedfields"
 	v1 "k8s.io/client-go/applyconfigurations/meta/v1"
 )
 
@@ -36,6 +39,41 @@ func WorkspaceDirectory(name, namespace string) *WorkspaceDirectoryApplyConfigur
 	b.WithKind("WorkspaceDirectory")
 	b.WithAPIVersion("sandbox.omnia/v1alpha1")
 	return b
+}
+
+// ExtractWorkspaceDirectoryFrom extracts the applied configuration owned by fieldManager from
+// workspaceDirectory for the specified subresource. Pass an empty string for subresource to extract
+// the main resource. Common subresources include "status", "scale", etc.
+// workspaceDirectory must be a unmodified WorkspaceDirectory API object that was retrieved from the Kubernetes API.
+// ExtractWorkspaceDirectoryFrom provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractWorkspaceDirectoryFrom(workspaceDirectory *sandboxv1alpha1.WorkspaceDirectory, fieldManager string, subresource string) (*WorkspaceDirectoryApplyConfiguration, error) {
+	b := &WorkspaceDirectoryApplyConfiguration{}
+	err := managedfields.ExtractInto(workspaceDirectory, internal.Parser().Type("omnia.sandbox.v1alpha1.WorkspaceDirectory"), fieldManager, b, subresource)
+	if err != nil {
+		return nil, err
+	}
+	b.WithName(workspaceDirectory.Name)
+	b.WithNamespace(workspaceDirectory.Namespace)
+
+	b.WithKind("WorkspaceDirectory")
+	b.WithAPIVersion("sandbox.omnia/v1alpha1")
+	return b, nil
+}
+
+// ExtractWorkspaceDirectory extracts the applied configuration owned by fieldManager from
+// workspaceDirectory. If no managedFields are found in workspaceDirectory for fieldManager, a
+// WorkspaceDirectoryApplyConfiguration is returned with only the Name, Namespace (if applicable),
+// APIVersion and Kind populated. It is possible that no managed fields were found for because other
+// field managers have taken ownership of all the fields previously owned by fieldManager, or because
+// the fieldManager never owned fields any fields.
+// workspaceDirectory must be a unmodified WorkspaceDirectory API object that was retrieved from the Kubernetes API.
+// ExtractWorkspaceDirectory provides a way to perform a extract/modify-in-place/apply workflow.
+// Note that an extracted apply configuration will contain fewer fields than what the fieldManager previously
+// applied if another fieldManager has updated or force applied any of the previously applied fields.
+func ExtractWorkspaceDirectory(workspaceDirectory *sandboxv1alpha1.WorkspaceDirectory, fieldManager string) (*WorkspaceDirectoryApplyConfiguration, error) {
+	return ExtractWorkspaceDirectoryFrom(workspaceDirectory, fieldManager, "")
 }
 
 func (b WorkspaceDirectoryApplyConfiguration) IsApplyConfiguration() {}
