@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/kstatus"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
@@ -115,7 +116,24 @@ func SetStatus(s *v1alpha1.AgentSession, v Verdict, f Facts) {
 		status.LastActivityAt = Stamp(f.Now) // to start or to resume counts as activity
 	}
 	status.Phase = v.Phase
-	SetCondition(s, v1alpha1.ConditionReady, v.Reason == v1alpha1.ReasonRunning, v.Reason, v.Message, f.Now)
+	setReady(s, v, f.Now)
+}
+
+func setReady(s *v1alpha1.AgentSession, v Verdict, now time.Time) {
+	staysSuspended := v.Phase == v1alpha1.SessionSuspended && v.Reason != v1alpha1.ReasonResuming
+	atRest := staysSuspended
+	if s.Ended() {
+		atRest = s.Status.Outcome.Result == v1alpha1.ResultSucceeded
+	}
+	ready := metav1.Condition{
+		Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse, Reason: v.Reason,
+		Message:            lifecycle.Clip(v.Message, maxMessageLength),
+		ObservedGeneration: s.Generation, LastTransitionTime: metav1.Time{Time: now},
+	}
+	if v.Reason == v1alpha1.ReasonRunning || atRest && kstatus.ReadyAtRest(s) {
+		ready.Status = metav1.ConditionTrue
+	}
+	kstatus.SetReady(&s.Status.Conditions, ready, atRest || s.Ended())
 }
 
 // firstRan is when the agent began; zero if it is not known to have. A short run may end before anybody has seen it Running.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -131,6 +132,33 @@ func TestNext(t *testing.T) {
 		assert.Equal(t, want, live(t, story+" pass", sessiontest.Workspace).String(), story)
 	}
 	assert.Equal(t, "Running Running", live(t, "ready activity pass 50m pass").String(), "without a workspace")
+}
+
+func TestSetStatus_WhatDoesNotBecomeReadyByItself_IsStalled_UnlessItIsReadyAtRest(t *testing.T) {
+	const asleep = "ready pass suspend pass rest "
+	for story, want := range map[string][2]string{
+		"pulling":          {"", ""},
+		"ready":            {"Ready", "Ready"},
+		"ready pass exit0": {"Stalled", "Ready"},
+		"ready pass exit1": {"Stalled", "Stalled"},
+		asleep:             {"Stalled", "Ready"},
+		asleep + "resume":  {"", ""},
+	} {
+		for i, atRest := range []string{"false", "true"} {
+			l := live(t, "")
+			metav1.SetMetaDataAnnotation(&l.s.ObjectMeta, v1alpha1.AnnotationReadyAtRest, atRest)
+			for word := range strings.FieldsSeq(story + " pass") {
+				l.happen(word)
+			}
+			var got string
+			for _, condition := range []string{v1alpha1.ConditionReady, v1alpha1.ConditionStalled} {
+				if apimeta.IsStatusConditionTrue(l.s.Status.Conditions, condition) {
+					got += condition
+				}
+			}
+			assert.Equal(t, want[i], got, "%s, with ready-at-rest %s", story, atRest)
+		}
+	}
 }
 
 func TestEnd(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/kstatus"
 	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
@@ -24,6 +25,10 @@ const (
 	// refillPause is for how long a pool that was full waits before it creates Sandboxes for those that claims have taken. Many claims may come at once,
 	// and would be answered later if the cluster were busy with new sandboxes. The time that it counts from is stored in whole seconds.
 	refillPause = 2 * time.Second
+
+	// stallTimeout is for how long a pool may be unable to fill before it is Stalled. Helm gives up on a Stalled object
+	// at once, and creates a pool before its ToolRegistry.
+	stallTimeout = time.Minute
 
 	firstPoolPause   = 10 * time.Second
 	longestPoolPause = 5 * time.Minute
@@ -351,6 +356,24 @@ func (plan *PoolPlan) report(p Places, has poolStock, free int, full bool) {
 		condition.Reason, condition.Message = v1alpha1.ReasonFilling, stands+": the others are being created"
 	}
 	condition.Message = clipped(condition.Message)
+}
+
+// NewStatus returns the pool's status, once the plan has been carried out.
+func (plan *PoolPlan) NewStatus(now time.Time) v1alpha1.SandboxPoolStatus {
+	status, ready := *plan.Status.DeepCopy(), plan.Ready
+	status.ObservedGeneration = plan.Object.Generation
+	ready.LastTransitionTime = metav1.Time{Time: now} // which only counts if the condition's status changes
+	left := stallTimeout
+	if before := v1alpha1.ReadyCondition(status.Conditions); before.Status == metav1.ConditionFalse {
+		left = before.LastTransitionTime.Add(stallTimeout).Sub(now)
+	}
+	progresses := []string{v1alpha1.ReasonPoolFull, v1alpha1.ReasonFilling, v1alpha1.ReasonRefilling}
+	blocked := !slices.Contains(progresses, ready.Reason)
+	if blocked {
+		plan.recheckAfter(left)
+	}
+	kstatus.SetReady(&status.Conditions, ready, blocked && left <= 0)
+	return status
 }
 
 // NotCreated reports that the API server refused to create a Sandbox of the pool.

@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/kstatus"
 )
 
 // isolationConditions are the conditions of a Sandbox of which its claim has copies.
@@ -51,10 +52,10 @@ func SetStatus(claim *v1alpha1.SandboxClaim, verdict Verdict, now metav1.MicroTi
 			apimeta.RemoveStatusCondition(&status.Conditions, condition)
 		}
 	}
-	apimeta.SetStatusCondition(&status.Conditions, metav1.Condition{
+	kstatus.SetReady(&status.Conditions, metav1.Condition{
 		Type: v1alpha1.ConditionReady, Status: ready, Reason: verdict.Reason, Message: verdict.Message,
 		ObservedGeneration: claim.Generation, LastTransitionTime: metav1.Time(now),
-	})
+	}, sleeps || verdict.Phase == v1alpha1.PhaseFailed)
 }
 
 // SetAssessment sets a Sandbox's phase and its Ready condition.
@@ -74,9 +75,16 @@ func SetAssessment(s *v1alpha1.Sandbox, assessed Assessment, now time.Time) {
 func NameSandbox(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) {
 	claim.Status.SandboxName, claim.Status.VolumeSubPath = s.Name, SubPathOf(s)
 	claim.Status.Reuses = s.Spec.Reuses
+	NoteAllocation(claim, s)
 	if s.Spec.Group != nil {
 		claim.Status.GroupUID = s.Spec.Group.UID
 	}
+}
+
+// NoteAllocation copies the image and the size of a Sandbox to its claim, whose record needs them when the Sandbox may
+// already have gone.
+func NoteAllocation(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) {
+	claim.Status.Allocation = &v1alpha1.Allocation{Image: s.Spec.Class.Image, Resources: *s.Spec.Class.Resources.DeepCopy()}
 }
 
 // CopyIsolation gives the claim the Sandbox's conditions that say how it is isolated.

@@ -9,12 +9,13 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/klog/v2"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
+	"github.com/altairalabs/omnia-sandboxes/internal/kstatus"
 	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
@@ -88,13 +89,17 @@ func (e *Endpoint) rules(w http.ResponseWriter, r *http.Request, pod caller) {
 	writeJSON(w, set)
 }
 
-// writeStatus writes the Ready conditions that a report changes. If that fails, the next report is at most maxWait away. A Connection with browserSession
-// has no credential to report on.
+// writeStatus writes the conditions that a report changes. If that fails, the next report is at most maxWait away.
 func (e *Endpoint) writeStatus(ctx context.Context, namespace string, set *rules.Set, missing []rules.Secret) {
 	for i := range set.Connections {
 		reported := &set.Connections[i]
-		c := e.state.connectionsIn(namespace)(reported.Name).DeepCopy()
-		if c == nil || c.Spec.BrowserSession != nil || c.Generation != reported.Generation || !apimeta.SetStatusCondition(&c.Status.Conditions, connections.Ready(reported, missing)) {
+		cached := e.state.connectionsIn(namespace)(reported.Name)
+		if cached == nil || len(cached.Spec.Credentials) == 0 || cached.Generation != reported.Generation {
+			continue
+		}
+		c := cached.DeepCopy()
+		kstatus.ReportConnection(c, connections.Ready(reported, missing))
+		if equality.Semantic.DeepEqual(c.Status, cached.Status) {
 			continue
 		}
 		_, err := e.Own.SandboxV1alpha1().Connections(namespace).UpdateStatus(ctx, c, metav1.UpdateOptions{})

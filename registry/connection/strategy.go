@@ -5,7 +5,6 @@ import (
 	"context"
 
 	apiequality "k8s.io/apimachinery/pkg/api/equality"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/apiserver/pkg/registry/rest"
@@ -14,6 +13,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/internal/kstatus"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/convert"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
 )
 
@@ -24,7 +25,9 @@ type strategy struct {
 }
 
 func (s strategy) PrepareForCreate(_ context.Context, obj runtime.Object) {
-	s.beginGeneration(obj.(*sandbox.Connection), 1)
+	c := obj.(*sandbox.Connection)
+	c.Status = sandbox.ConnectionStatus{}
+	s.beginGeneration(c, 1)
 }
 
 // PrepareForUpdate keeps the status, unless the spec changes: what a proxy has reported may then no longer be true.
@@ -42,10 +45,9 @@ func specChanged(obj, old runtime.Object) bool {
 
 func (s strategy) beginGeneration(c *sandbox.Connection, generation int64) {
 	c.Generation = generation
-	c.Status.Conditions = []metav1.Condition{{
-		Type: v1alpha1.ConditionReady, Status: metav1.ConditionUnknown, ObservedGeneration: generation, LastTransitionTime: metav1.Time{Time: s.clock.Now()},
-		Reason: v1alpha1.ReasonNotUsed, Message: "its credentials are checked when a sandbox uses it",
-	}}
+	versioned := convert.With(c, v1alpha1.Convert_sandbox_Connection_To_v1alpha1_Connection)
+	kstatus.ResetConnection(versioned, s.clock.Now())
+	c.Status = sandbox.ConnectionStatus(versioned.Status)
 }
 
 func (strategy) Validate(_ context.Context, obj runtime.Object) field.ErrorList {

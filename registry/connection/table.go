@@ -5,6 +5,7 @@ import (
 	"context"
 	"strings"
 
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
@@ -20,7 +21,7 @@ var columns = []metav1.TableColumnDefinition{
 	{Name: "Hosts", Type: "string", Description: "What may be reached."},
 	{Name: "TLS", Type: "string", Description: "Whether the proxy reads requests, or only the TLS server name."},
 	{Name: "Credentials", Type: "string", Description: "The types of the credentials that the proxy adds."},
-	{Name: "Ready", Type: "string", Description: "Whether the proxy has its credentials; Unknown until a sandbox uses the Connection."},
+	{Name: "Ready", Type: "string", Description: "Whether the proxy has its credentials; if it has any, Unknown until a sandbox uses the Connection."},
 	printing.AgeColumn,
 	{Name: "Message", Type: "string", Priority: 1, Description: "The Ready condition's message."},
 }
@@ -33,6 +34,10 @@ func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Obj
 			credentials = append(credentials, string(credential.Type))
 		}
 		ready := v1alpha1.ReadyCondition(c.Status.Conditions)
+		checked := apimeta.FindStatusCondition(c.Status.Conditions, v1alpha1.ConditionCredentialsChecked)
+		if checked != nil {
+			ready = cmp.Or(ready, *checked)
+		}
 		return []any{c.Name, hosts(c), string(c.Spec.TLS), cmp.Or(strings.Join(credentials, ","), "<none>"), string(ready.Status), age, ready.Message}
 	})
 }

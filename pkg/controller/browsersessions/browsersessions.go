@@ -1,5 +1,5 @@
 // Package browsersessions tells each Connection with browserSession whether somebody has signed in, and deletes the ConnectionSessions that have expired or
-// lost their Connection. It never opens one.
+// lost their Connection. It never opens one. It also converts the status of other Connections from earlier releases.
 package browsersessions
 
 import (
@@ -8,13 +8,14 @@ import (
 	"fmt"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/kstatus"
 	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 )
@@ -76,8 +77,14 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 			result.RequeueAfter = resync
 		}
 	}
-	if c != nil && c.Spec.BrowserSession != nil {
-		if next := c.DeepCopy(); apimeta.SetStatusCondition(&next.Status.Conditions, sessions.Ready(c, stored.Items)) {
+	if c != nil {
+		next := c.DeepCopy()
+		if c.Spec.BrowserSession != nil {
+			kstatus.ReportConnection(next, sessions.Ready(c, stored.Items))
+		} else {
+			kstatus.MigrateConnection(next, sessions.Now)
+		}
+		if !equality.Semantic.DeepEqual(next.Status, c.Status) {
 			err = errors.Join(err, r.Own.Status().Patch(ctx, next, client.MergeFromWithOptions(c, client.MergeFromWithOptimisticLock{})))
 		}
 	}

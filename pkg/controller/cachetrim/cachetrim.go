@@ -59,7 +59,7 @@ func Trim(object any) (any, error) {
 	case *v1alpha1.Agent:
 		o.ObjectMeta = trimMeta(&o.ObjectMeta)
 	case *v1alpha1.Connection:
-		o.ObjectMeta = trimMeta(&o.ObjectMeta)
+		o.ObjectMeta = trimMetaExcept(&o.ObjectMeta, v1alpha1.AnnotationReadyAtRest)
 	case *v1alpha1.ConnectionSession:
 		o.ObjectMeta, o.Spec.Sealed = trimMeta(&o.ObjectMeta), nil
 	case *v1alpha1.WorkspaceDirectory:
@@ -86,6 +86,7 @@ func trimClaim(claim *v1alpha1.SandboxClaim) {
 		spec.RequestedBy = nil
 	}
 	status.Addresses = interned.Of(status.Addresses)
+	status.Allocation = interned.Of(status.Allocation)
 	interned.Conditions(status.Conditions)
 }
 
@@ -93,7 +94,11 @@ func trimClaim(claim *v1alpha1.SandboxClaim) {
 func trimSession(s *v1alpha1.AgentSession) {
 	finalizers := s.Finalizers
 	s.Labels, s.OwnerReferences = nil, nil
-	s.ObjectMeta = trimMeta(&s.ObjectMeta)
+	needed := v1alpha1.AnnotationReadyAtRest
+	if v1alpha1.ReadyCondition(s.Status.Conditions).Reason == v1alpha1.ReasonRestored {
+		needed = v1alpha1.AnnotationOriginalUID
+	}
+	s.ObjectMeta = trimMetaExcept(&s.ObjectMeta, needed)
 	if s.Finalizers = interned.Of(finalizers); s.Ended() {
 		s.Spec.Input = v1alpha1.SessionInput{}
 	}
@@ -297,6 +302,16 @@ func limitMeta(m *metav1.ObjectMeta) {
 	if (&metav1.ObjectMeta{Finalizers: m.Finalizers}).Size() > maxMeta {
 		m.Finalizers = nil
 	}
+}
+
+// trimMetaExcept is trimMeta, but keeps one annotation if its value is short.
+func trimMetaExcept(m *metav1.ObjectMeta, annotation string) metav1.ObjectMeta {
+	const maxValue = 64
+	out := trimMeta(m)
+	if value := m.Annotations[annotation]; value != "" && len(value) <= maxValue {
+		out.Annotations = map[string]string{annotation: value}
+	}
+	return out
 }
 
 // trimMeta drops the annotations and the managed fields.

@@ -9,8 +9,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	apimeta "k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/uuid"
@@ -132,8 +130,7 @@ var needsPerson = sets.New(v1alpha1.ReasonBackOff, v1alpha1.ReasonAgentRuntimeNo
 // writePool writes the pool's status if it changed, and records an Event when the pool begins to need a person.
 func (r *Reconciler) writePool(ctx context.Context, p *pass, plan *lifecycle.PoolPlan) error {
 	before, after, ready := plan.Object, plan.Object.DeepCopy(), plan.Ready
-	after.Status, ready.LastTransitionTime = plan.Status, metav1.Time{Time: r.Clock.Now()} // which only counts if the condition's status changes
-	apimeta.SetStatusCondition(&after.Status.Conditions, ready)
+	after.Status = plan.NewStatus(r.Clock.Now())
 	if equality.Semantic.DeepEqual(before.Status, after.Status) {
 		return nil
 	}

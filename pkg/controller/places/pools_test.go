@@ -299,3 +299,31 @@ func TestGauges(t *testing.T) {
 	end()
 	require.NoError(t, waittest.Receive(t, done))
 }
+
+func TestPool_ThatCannotFill_IsStalledAfterAMinute_UntilItCan(t *testing.T) {
+	w := newPoolWorld(t, 1)
+	name := func(sandbox string) {
+		setuptest.Update(w.World, "tools", &omniav1alpha1.ToolRegistry{}, func(r *omniav1alpha1.ToolRegistry) {
+			r.Spec.Sandboxes[0].Name = sandbox
+		})
+	}
+	stalled := func() (bool, time.Duration) {
+		result, pool := w.Settle(w.r, setuptest.RuntimeName), &v1alpha1.SandboxPool{}
+		require.True(t, w.Read("shell", pool))
+		assert.Equal(t, pool.Generation, pool.Status.ObservedGeneration)
+		return apimeta.IsStatusConditionTrue(pool.Status.Conditions, v1alpha1.ConditionStalled), result.RequeueAfter
+	}
+	name("other")
+
+	isStalled, after := stalled()
+	assert.False(t, isStalled, "Helm creates the pool before its ToolRegistry")
+	w.Now.Step(after)
+	isStalled, _ = stalled()
+	assert.True(t, isStalled)
+
+	name("shell")
+	w.Settle(w.r, setuptest.RuntimeName)
+	w.allReady()
+	isStalled, _ = stalled()
+	assert.False(t, isStalled)
+}

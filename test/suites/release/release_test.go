@@ -28,6 +28,7 @@ func TestRelease(t *testing.T) {
 	t.Run("by the chart", func(t *testing.T) {
 		p.Does(`ln -s "$(GOWORK=off go -C "$ROOT/hack/release" tool -n helm)" helm`)
 		p := p.Installs(t, "helm install omnia-sandboxes v0.0.1/omnia-sandboxes-0.0.1.tgz -n omnia-sandboxes --create-namespace --set crds=true")
+		t.Run("a team's chart", func(t *testing.T) { waitsWithHelm(p.In(t)) })
 		upgrades(p, "helm upgrade omnia-sandboxes v0.0.2/omnia-sandboxes-0.0.2.tgz -n omnia-sandboxes --reset-then-reuse-values")
 		p.Removes("v0.0.2", "helm uninstall omnia-sandboxes -n omnia-sandboxes --wait")
 	})
