@@ -14,7 +14,23 @@ spec:
     singular: agentruntime
   scope: Namespaced
   versions:
-  - name: v1alpha1
+  - additionalPrinterColumns:
+    - jsonPath: .spec.sandbox.enabled
+      name: Enabled
+      type: boolean
+    - jsonPath: .spec.sandbox.maxConcurrent
+      name: Max-Concurrent
+      type: integer
+    - jsonPath: .spec.sandbox.maxPerSession
+      name: Max-Per-Session
+      type: integer
+    - jsonPath: .spec.sandbox.idleTimeout
+      name: Idle-Timeout
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    name: v1alpha1
     schema:
       openAPIV3Schema:
         description: AgentRuntime represents an agent that uses sandboxes, and sets
@@ -78,6 +94,7 @@ spec:
                       to false.
                     type: boolean
                   idleTimeout:
+                    default: 30m
                     description: idleTimeout is how long a claim may go unused before
                       it is deleted. Defaults to 30m.
                     maxLength: 32
@@ -87,12 +104,14 @@ spec:
                         30m; write a day as 24h
                       rule: self.matches('^[-+]?(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(h|m|s|ms|us|µs|ns))+)$')
                   maxConcurrent:
+                    default: 10
                     description: maxConcurrent is how many claims of the runtime may
                       be admitted at once. Defaults to 10.
                     format: int32
                     minimum: 0
                     type: integer
                   maxPerSession:
+                    default: 3
                     description: maxPerSession is how many live claims one session
                       may have. Defaults to 3.
                     format: int32
@@ -140,3 +159,4 @@ spec:
         type: object
     served: true
     storage: true
+    subresources: {}

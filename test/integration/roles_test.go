@@ -2,6 +2,7 @@ package integration
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
@@ -44,6 +46,23 @@ func TestPeoplesRoles_SeeClaimsAndClasses_MakeNone(t *testing.T) {
 			assert.False(t, may("use", "trusttiers", "") || may("impersonate", "users", "") || may("create", "agentsessions", "result"))
 		})
 	}
+}
+
+func TestAdmin_WithoutOmnia_SeesTheLimitsOfItsRuntime(t *testing.T) {
+	w := newWorld(t, onFakeNodes)
+	w.bind(t, "admin", rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: "admin"})
+	for _, resource := range []string{"agentruntimes", "toolregistries"} {
+		w.mayOnce(t, "admin", authorizationv1.ResourceAttributes{Verb: "list", Group: omniav1alpha1.GroupName, Resource: resource})
+	}
+	w.Create(t, &omniav1alpha1.AgentRuntime{
+		ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "plain"},
+		Spec:       omniav1alpha1.AgentRuntimeSpec{Sandbox: &omniav1alpha1.AgentRuntimeSandbox{Enabled: true}},
+	})
+
+	table := w.kubectl(t, "get", "agentruntime", "plain", "--as=system:serviceaccount:"+w.namespace+":admin")
+
+	assert.Regexp(t, fmt.Sprintf(`^NAME +ENABLED +MAX-CONCURRENT +MAX-PER-SESSION +IDLE-TIMEOUT +AGE\nplain +true +%d +%d +%gm `,
+		omniav1alpha1.DefaultMaxConcurrent, omniav1alpha1.DefaultMaxPerSession, omniav1alpha1.DefaultIdleTimeout.Minutes()), table)
 }
 
 func TestSessionRoles_EachAllowsOnlyItsOwnPart(t *testing.T) {

@@ -19,6 +19,11 @@ const (
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:path=agentruntimes
+// +kubebuilder:printcolumn:name=Enabled,type=boolean,JSONPath=.spec.sandbox.enabled
+// +kubebuilder:printcolumn:name=Max-Concurrent,type=integer,JSONPath=.spec.sandbox.maxConcurrent
+// +kubebuilder:printcolumn:name=Max-Per-Session,type=integer,JSONPath=.spec.sandbox.maxPerSession
+// +kubebuilder:printcolumn:name=Idle-Timeout,type=string,JSONPath=.spec.sandbox.idleTimeout
+// +kubebuilder:printcolumn:name=Age,type=date,JSONPath=.metadata.creationTimestamp
 
 // AgentRuntime represents an agent that uses sandboxes, and sets their limits and timeouts. A sandbox belongs to one runtime.
 type AgentRuntime struct {
@@ -84,16 +89,19 @@ type AgentRuntimeSandbox struct {
 	// maxConcurrent is how many claims of the runtime may be admitted at once. Defaults to 10.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
+	// +kubebuilder:default=10
 	MaxConcurrent *int32 `json:"maxConcurrent,omitempty"`
 	// maxPerSession is how many live claims one session may have. Defaults to 3.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
+	// +kubebuilder:default=3
 	MaxPerSession *int32 `json:"maxPerSession,omitempty"`
 	// idleTimeout is how long a claim may go unused before it is deleted. Defaults to 30m.
 	// +optional
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=32
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[-+]?(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(h|m|s|ms|us|µs|ns))+)$')",message="must be a duration in the units h, m and s, such as 30m; write a day as 24h"
+	// +kubebuilder:default="30m"
 	IdleTimeout *metav1.Duration `json:"idleTimeout,omitempty"`
 	// releaseGrace is how long a claim is kept after it has been released. Defaults to 2m.
 	// +optional
