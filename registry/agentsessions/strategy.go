@@ -35,10 +35,14 @@ type strategy struct {
 	strategies.WithStatus
 }
 
-// PrepareForCreate sets the finalizer, and the annotation by which an export is recognized. The status is that of judge, which can fail as this cannot.
+// PrepareForCreate sets the finalizer, and the annotations by which an export is recognized. The status is that of
+// judge, which can fail as this cannot.
 func (strategy) PrepareForCreate(_ context.Context, obj runtime.Object) {
 	s := obj.(*sandbox.AgentSession)
 	metav1.SetMetaDataAnnotation(&s.ObjectMeta, v1alpha1.AnnotationCreatedAs, s.Name)
+	if v1alpha1.ReadyCondition(s.Status.Conditions).Reason != v1alpha1.ReasonRestored {
+		metav1.SetMetaDataAnnotation(&s.ObjectMeta, v1alpha1.AnnotationOriginalUID, string(s.UID))
+	}
 	addFinalizer(s)
 }
 
@@ -60,6 +64,9 @@ func (strategy) WarningsOnCreate(_ context.Context, obj runtime.Object) []string
 func warningsOf(s *sandbox.AgentSession) (warnings []string) {
 	ready := v1alpha1.ReadyCondition(s.Status.Conditions)
 	for _, c := range s.Status.Conditions {
+		if c.Type == v1alpha1.ConditionStalled { // it repeats Ready
+			continue
+		}
 		if c == ready && c.Reason != v1alpha1.ReasonAccepted && c.Reason != v1alpha1.ReasonCreating || c != ready && s.Status.Outcome == nil {
 			warnings = append(warnings, c.Reason+": "+strings.Join(strings.Fields(c.Message), " ")) // a warning with a line break would be dropped
 		}
@@ -76,8 +83,10 @@ func (strategy) PrepareForUpdate(ctx context.Context, obj, old runtime.Object) {
 	if before.DeletionTimestamp == nil || owesUsage(before) && !access.IsByServer(ctx) {
 		addFinalizer(s)
 	}
-	if name, marked := before.Annotations[v1alpha1.AnnotationCreatedAs]; marked {
-		metav1.SetMetaDataAnnotation(&s.ObjectMeta, v1alpha1.AnnotationCreatedAs, name)
+	for _, key := range []string{v1alpha1.AnnotationCreatedAs, v1alpha1.AnnotationOriginalUID} {
+		if value, marked := before.Annotations[key]; marked {
+			metav1.SetMetaDataAnnotation(&s.ObjectMeta, key, value)
+		}
 	}
 }
 

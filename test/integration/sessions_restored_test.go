@@ -2,12 +2,15 @@ package integration
 
 import (
 	"encoding/json"
+	"maps"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
@@ -46,4 +49,37 @@ func TestSession_ItsExportIsApplied_DoesNotRunAgain_ButACopyDoes(t *testing.T) {
 	}
 	apply("create", func(s *v1alpha1.AgentSession) { s.Name = "again" })
 	w.Session(t, w.namespace, "again", framework.Running)
+}
+
+// Like Velero, it restores Secrets before custom resources, and drops owners, UIDs and the status.
+func TestSession_RestoredWithItsSecrets_LeavesNone_ButCannotNameThoseOfAnother(t *testing.T) {
+	t.Parallel()
+	w := newSessionWorld(t)
+	s := w.session("s", framework.Running)
+	var secrets corev1.SecretList
+	require.NoError(t, w.Client.List(t.Context(), &secrets, client.InNamespace(w.namespace)))
+	require.Len(t, secrets.Items, 2)
+	restore := func(name string) {
+		restored := framework.MakeSession(name, w.namespace, coder)
+		restored.Annotations = maps.Clone(s.Annotations)
+		restored.Annotations[v1alpha1.AnnotationCreatedAs] = name
+		w.Create(t, restored)
+		w.Session(t, w.namespace, name, framework.HasReason(v1alpha1.ReasonRestored))
+	}
+
+	restore("forged")
+	w.kubectl(t, "delete", "agentsession", "forged") // which waits for the cleanup
+	assert.Len(t, strings.Fields(w.kubectl(t, "get", "secrets", "--output=name")), 2)
+
+	w.kubectl(t, "delete", "agentsession", "s")
+	w.Gone(t, &v1alpha1.Sandbox{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: s.Status.SandboxName}})
+	for _, secret := range secrets.Items {
+		w.Gone(t, &secret)
+		secret.ObjectMeta = metav1.ObjectMeta{Namespace: w.namespace, Name: secret.Name, Labels: secret.Labels}
+		w.Create(t, &secret)
+	}
+	restore("s")
+	for _, secret := range secrets.Items {
+		w.Gone(t, &secret)
+	}
 }

@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/klog/v2"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
@@ -15,6 +16,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/agentsession"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/usage"
 )
 
@@ -56,6 +58,9 @@ func (p *pass) stopPod(ctx context.Context) error {
 
 func (p *pass) deleteSecrets(ctx context.Context) error {
 	s := p.session
+	if agentsession.Reason(s) == v1alpha1.ReasonRestored && !secretsDeleted(s) {
+		return p.deleteRestoredSecrets(ctx)
+	}
 	if s.Status.StartedAt == nil || agentsession.InClaimMode(s) || secretsDeleted(s) {
 		return nil
 	}
@@ -66,6 +71,26 @@ func (p *pass) deleteSecrets(ctx context.Context) error {
 		"the session has ended, and no Secret holds a token of it", p.Now)
 	agentsession.SetCondition(s, v1alpha1.ConditionSecretsDeleted, true, v1alpha1.ConditionSecretsDeleted, "", p.Now)
 	return nil
+}
+
+// deleteRestoredSecrets deletes the Secrets that a backup tool has restored before their session. Anybody can write the
+// annotation, so Secrets whose Sandbox exists are left alone.
+func (p *pass) deleteRestoredSecrets(ctx context.Context) error {
+	s := p.session
+	original := s.Annotations[v1alpha1.AnnotationOriginalUID]
+	if original == "" {
+		return nil
+	}
+	name := hostobjects.Name(s.AgentName(), types.UID(original))
+	inUse, err := setup.Find[v1alpha1.Sandbox](ctx, p.Own.Live, s.Namespace, name)
+	if err != nil || inUse != nil {
+		return err
+	}
+	err = p.DeleteSecrets(ctx, s.Namespace, hostobjects.TokenSecretName(name), hostobjects.InputSecretName(name))
+	if err == nil {
+		agentsession.SetCondition(s, v1alpha1.ConditionSecretsDeleted, true, v1alpha1.ConditionSecretsDeleted, "", p.Now)
+	}
+	return err
 }
 
 // secretsDeleted keeps a new leader from deleting the Secrets of thousands of ended sessions again. Up to format 4,
