@@ -54,14 +54,16 @@ func TestAlerts_LimitsAreTheServersDefaults(t *testing.T) {
 	defaults, found := apiserver.NewOptions(), 0
 	for _, a := range alerts(t) {
 		limit, ok := map[string]string{
-			"SandboxWaitersNearLimit": fmt.Sprintf("> 0.4 * %d", defaults.MaxWaiters), "SandboxStorageNearQuota": fmt.Sprintf("> 0.8 * %d", defaults.EmbeddedEtcdQuotaBytes),
+			"SandboxWaitersNearLimit":    fmt.Sprintf("> 0.4 * %d", defaults.MaxWaiters),
+			"SandboxAllWaitersNearLimit": fmt.Sprintf("> 0.8 * %d", defaults.MaxWaiters),
+			"SandboxStorageNearQuota":    fmt.Sprintf("> 0.8 * %d", defaults.EmbeddedEtcdQuotaBytes),
 		}[a.Alert]
 		if ok {
 			assert.Contains(t, a.Expr, limit, a.Alert)
 			found++
 		}
 	}
-	assert.Equal(t, 2, found)
+	assert.Equal(t, 3, found)
 }
 
 func TestAlerts_VolumeOnTwoNodesRunsOutOfInodes_FiresOnce(t *testing.T) {

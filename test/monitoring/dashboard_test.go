@@ -36,7 +36,7 @@ func TestDashboard_IsWhole(t *testing.T) {
 			questions, legends = append(questions, question{Expr: withInterval(target.Expr)}), append(legends, target.LegendFormat)
 		}
 	}
-	assert.Equal(t, []string{"Agents", "Claims", "Pools", "Workspaces", "Agent sessions", "Controllers", "Server"}, rows)
+	assert.Equal(t, []string{"Agents", "Claims", "Pools", "Workspaces", "Agent sessions", "Controllers", "Server", "Use by team"}, rows)
 	for i, got := range ask(t, questions) {
 		require.Empty(t, got.Error, questions[i].Expr)
 		for _, label := range legend.FindAllStringSubmatch(legends[i], -1) {

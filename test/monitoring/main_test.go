@@ -95,12 +95,13 @@ func faultsOf(k told, where []string, answers []answer) (faults []string) {
 }
 
 // haveHistory lets a server do something of each kind that it counts: a sandbox that is acquired, touched and released, a
-// call that does not wait, a refusal, a claim that fails, a proxy request to it, a pool that cannot be filled, an agent
-// session, and a project that requires approval.
+// snapshot, a call that does not wait, a refusal, a claim that fails, a proxy request to it, a pool that cannot be filled,
+// an agent session, and a project that requires approval.
 func haveHistory(t *testing.T, c *framework.Cluster) {
 	t.Helper()
 	namespace := c.Namespace(t)
-	class := framework.MakeClass("told-" + namespace).OnFakeNodes()
+	class := framework.MakeClass("told-" + namespace).OnFakeNodes().With(framework.WithToolServer).
+		With(func(class *v1alpha1.SandboxClassSpec) { class.Snapshots = true })
 	c.CreateClasses(t, class)
 	claims := c.Agent(t, namespace, runtimeName, class.Cluster().Name).SandboxV1alpha1().SandboxClaims(namespace)
 
@@ -126,6 +127,9 @@ func haveHistory(t *testing.T, c *framework.Cluster) {
 	_, err = claims.Acquire(t.Context(), v1alpha1.AnyClaim, patient, metav1.CreateOptions{})
 	require.NoError(t, err)
 	_, err = claims.Touch(t.Context(), bound.Name, &v1alpha1.SandboxTouch{}, metav1.CreateOptions{})
+	require.NoError(t, err)
+	take := &v1alpha1.SnapshotTake{Spec: v1alpha1.SnapshotTakeSpec{RequestID: "told", WaitSeconds: ptr.To[int32](0)}}
+	_, err = claims.Snapshot(t.Context(), bound.Name, take, metav1.CreateOptions{})
 	require.NoError(t, err)
 	_, err = claims.Release(t.Context(), bound.Name, &v1alpha1.SandboxRelease{}, metav1.CreateOptions{})
 	require.NoError(t, err)

@@ -18,10 +18,15 @@ func (s scenario) all() []string { return slices.Concat(s.fires, s.quiet, well) 
 
 // Targets as the operator labels them.
 const (
-	server      = `job="sandbox-apiserver", metrics_path="/metrics", pod="a"`
-	another     = `job="sandbox-apiserver", metrics_path="/metrics", pod="b"`
+	server  = `job="sandbox-apiserver", metrics_path="/metrics", pod="a"`
+	another = `job="sandbox-apiserver", metrics_path="/metrics", pod="b"`
+	// team is a namespace's series on the server.
+	team        = server + `, sandbox_namespace="team"`
+	otherTeam   = server + `, sandbox_namespace="other"`
 	controllers = `job="sandbox-apiserver", metrics_path="/metrics/controllers", pod="a"`
 )
+
+const ofTeam = "sandbox_omnia_namespace_"
 
 // steady is a series that keeps its value.
 func steady(name, labels string, value float64) string {
@@ -65,7 +70,6 @@ const (
 	unowned    = "sandbox_omnia_workspace_unowned_directories"
 	unsaved    = "sandbox_omnia_claims_suspension_overdue"
 	snapshots  = "sandbox_omnia_snapshots_total"
-	fullest    = "sandbox_omnia_snapshot_namespace_max_usage_ratio"
 	acquires   = "sandbox_omnia_acquire_duration_seconds"
 	ended      = "sandbox_omnia_claims_ended_total"
 	requests   = `apiserver_request_total{` + server + `, group="sandbox.omnia", resource="sandboxclaims", subresource="acquire", verb="POST", code="%s"}`
@@ -148,24 +152,28 @@ var scenarios = map[string]scenario{
 		quiet: ratio(acquires+`_count{`+server+`, outcome="unbound"}`, acquires+`_count{`+server+`, outcome="bound"}`, 49),
 	},
 	"SandboxWaitersNearLimit": {
-		fires: []string{steady("sandbox_omnia_waiting_acquires", server, 69)},
-		quiet: []string{steady("sandbox_omnia_waiting_acquires", server, 60), steady("sandbox_omnia_waiting_acquires", another, 60)},
+		fires: []string{steady(ofTeam+"waiting_acquires", team, 69)},
+		quiet: []string{steady(ofTeam+"waiting_acquires", team, 60), steady(ofTeam+"waiting_acquires", otherTeam, 60)},
+	},
+	"SandboxAllWaitersNearLimit": {
+		fires: []string{steady("sandbox_omnia_waiting_acquires", server, 137)},
+		quiet: []string{steady("sandbox_omnia_waiting_acquires", server, 130), steady("sandbox_omnia_waiting_acquires", another, 130)},
 	},
 	"SandboxTimeToBoundLong": {
 		fires: observing("sandbox_omnia_claim_time_to_bound_seconds", server, "60", "180"),
 		quiet: observing("sandbox_omnia_claim_time_to_bound_seconds", server, "30", "60"),
 	},
 	"SandboxQueueOld": {
-		fires: []string{growing("sandbox_omnia_queue_oldest_age_seconds", server, 60)},
-		quiet: []string{steady("sandbox_omnia_queue_oldest_age_seconds", server, 590)},
+		fires: []string{growing(ofTeam+"queue_oldest_age_seconds", team, 60)},
+		quiet: []string{steady(ofTeam+"queue_oldest_age_seconds", team, 590)},
 	},
 	"SandboxQueueDeep": {
-		fires: []string{steady("sandbox_omnia_queue_depth", server, 101)},
-		quiet: []string{steady("sandbox_omnia_queue_depth", server, 100)},
+		fires: []string{steady(ofTeam+"queue_depth", team, 101)},
+		quiet: []string{steady(ofTeam+"queue_depth", team, 100), steady(ofTeam+"queue_depth", otherTeam, 100)},
 	},
 	"SandboxQueueWaitExceeded": {
-		fires: []string{growing(ended, server+`, cause="QueueWaitExceeded"`, 0.2)},
-		quiet: []string{growing(ended, server+`, cause="QueueWaitExceeded"`, 0.05), growing(ended, server+`, cause="Released"`, 9)},
+		fires: []string{growing(ofTeam+"queue_timeouts_total", team, 0.2)},
+		quiet: []string{growing(ofTeam+"queue_timeouts_total", team, 0.05), growing(ended, server+`, cause="Released"`, 9)},
 	},
 	"SandboxesNeverReady": {
 		fires: []string{growing(ended, server+`, cause="SandboxNeverReady"`, 0.2)},
@@ -210,8 +218,8 @@ var scenarios = map[string]scenario{
 		quiet: slices.Concat(volume("a", snapshotapi.StoreName, 26, 50, 100), volume("a", content, 0, 50, 100)),
 	},
 	"SandboxSnapshotsNearLimit": {
-		fires: []string{steady(fullest, server, 0.81)},
-		quiet: []string{steady(fullest, server, 0.79)},
+		fires: []string{steady(ofTeam+"snapshot_usage_ratio", team, 0.81)},
+		quiet: []string{steady(ofTeam+"snapshot_usage_ratio", team, 0.79)},
 	},
 	"SandboxWorkspaceVolumeFull": {
 		fires: volume("a", content, 9, 50, 100),

@@ -132,15 +132,25 @@ spec:
               docs/troubleshooting.md, "A sandbox does not start".
         - alert: SandboxWaitersNearLimit
           # 170 is the default of --max-waiters. One namespace gets half of them.
-          expr: max by (pod) (sandbox_omnia_waiting_acquires) > 0.4 * 170
+          expr: max by (pod, sandbox_namespace) (sandbox_omnia_namespace_waiting_acquires) > 0.4 * 170
           for: 5m
           labels:
             severity: warning
           annotations:
-            summary: "{{ $value }} acquires wait in {{ $labels.pod }}"
+            summary: "{{ $value }} acquires of {{ $labels.sandbox_namespace }} wait in {{ $labels.pod }}"
             description: >-
-              When --max-waiters acquires wait, or half as many of one namespace, further ones are told at once to ask again, so
+              When half of --max-waiters acquires of one namespace wait, its further ones are told at once to ask again, so
               callers poll. Find out what they wait for before raising it: docs/operate/availability.md, "Priority and Fairness".
+        - alert: SandboxAllWaitersNearLimit
+          expr: max by (pod) (sandbox_omnia_waiting_acquires) > 0.8 * 170
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $value }} acquires of all namespaces wait in {{ $labels.pod }}"
+            description: >-
+              When --max-waiters acquires wait, further ones are told at once to ask again. The dashboard shows whose they
+              are: docs/operate/availability.md, "Priority and Fairness".
 
     - name: sandbox-omnia.claims
       rules:
@@ -155,31 +165,31 @@ spec:
               From a claim's creation, its time in the queue included. If the queue is empty, it is the pods: no room on the
               nodes, slow pulls, large projects to copy, readiness that comes late: docs/troubleshooting.md, "A sandbox does not start".
         - alert: SandboxQueueOld
-          expr: max(sandbox_omnia_queue_oldest_age_seconds) > 600
+          expr: max by (sandbox_namespace) (sandbox_omnia_namespace_queue_oldest_age_seconds) > 600
           for: 5m
           labels:
             severity: warning
           annotations:
-            summary: A claim has been Queued for {{ $value | humanizeDuration }}
+            summary: A claim in {{ $labels.sandbox_namespace }} has been Queued for {{ $value | humanizeDuration }}
             description: >-
               Its runtime is at maxConcurrent, or its session at a limit; the claim's Ready condition says which. Raise the
               runtime's maxConcurrent, or see why its Bound claims are not released: docs/reference/lifecycle.md, "The queue".
         - alert: SandboxQueueDeep
-          expr: sum(sandbox_omnia_queue_depth) > 100
+          expr: sum by (sandbox_namespace) (sandbox_omnia_namespace_queue_depth) > 100
           for: 15m
           labels:
             severity: warning
           annotations:
-            summary: "{{ $value }} claims are Queued"
+            summary: "{{ $value }} claims are Queued in {{ $labels.sandbox_namespace }}"
             description: >-
               More sandboxes are asked for than the runtimes' maxConcurrent allows, for a quarter of an hour:
               docs/reference/lifecycle.md, "The queue".
         - alert: SandboxQueueWaitExceeded
-          expr: sum(increase(sandbox_omnia_claims_ended_total{cause="QueueWaitExceeded"}[30m])) > 3
+          expr: sum by (sandbox_namespace) (increase(sandbox_omnia_namespace_queue_timeouts_total[30m])) > 3
           labels:
             severity: warning
           annotations:
-            summary: "{{ $value | humanize }} claims failed in half an hour because they were Queued for too long"
+            summary: "{{ $value | humanize }} claims in {{ $labels.sandbox_namespace }} failed in half an hour because they were Queued for too long"
             description: >-
               Agents got no sandbox at all. Raise the runtimes' maxConcurrent, or see why Bound claims are not released:
               docs/reference/lifecycle.md, "The queue".
@@ -284,12 +294,12 @@ spec:
               When it is full, snapshots and suspensions fail in every namespace. Enlarge it, or delete snapshots:
               docs/troubleshooting.md, "The snapshot store fills up".
         - alert: SandboxSnapshotsNearLimit
-          expr: max(sandbox_omnia_snapshot_namespace_max_usage_ratio) > 0.8
+          expr: max by (sandbox_namespace) (sandbox_omnia_namespace_snapshot_usage_ratio) > 0.8
           for: 15m
           labels:
             severity: warning
           annotations:
-            summary: The snapshots of a namespace take {{ $value | humanizePercentage }} of its limit
+            summary: The snapshots of {{ $labels.sandbox_namespace }} take {{ $value | humanizePercentage }} of its limit
             description: >-
               At the limit, its snapshots and suspensions fail. Delete some, or raise --snapshot-namespace-size:
               docs/troubleshooting.md, "The snapshot store fills up".

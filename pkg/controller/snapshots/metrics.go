@@ -8,6 +8,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/tenantmetrics"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
@@ -16,11 +17,14 @@ var (
 	fullestDesc = metrics.NewDesc("sandbox_omnia_snapshot_namespace_max_usage_ratio",
 		"The share of --snapshot-namespace-size that the snapshots of the fullest namespace take.",
 		nil, nil, metrics.ALPHA, "")
+	usageDesc = metrics.NewDesc(tenantmetrics.Prefix+"snapshot_usage_ratio",
+		"The share of --snapshot-namespace-size that the namespace's snapshots take.",
+		[]string{tenantmetrics.Label}, nil, metrics.ALPHA, "")
 
-	gauges = setup.NewGauges(fullestDesc)
+	gauges = setup.NewGauges(fullestDesc, usageDesc)
 )
 
-// collect finds the fullest namespace.
+// collect measures how full each namespace is.
 func (r *Reconciler) collect(set setup.SetGauge) {
 	var all v1alpha1.SandboxSnapshotList
 	err := r.Own.List(context.Background(), &all, client.UnsafeDisableDeepCopy, client.DisableReadYourWritesConsistency)
@@ -36,6 +40,14 @@ func (r *Reconciler) collect(set setup.SetGauge) {
 		}
 		used[snapshot.Namespace] += snapshot.Status.Bytes
 		fullest = max(fullest, used[snapshot.Namespace])
+	}
+	byLabel := map[string]int64{}
+	for namespace, bytes := range used {
+		label := tenantmetrics.For(namespace)
+		byLabel[label] = max(byLabel[label], bytes)
+	}
+	for label, bytes := range byLabel {
+		set(usageDesc, float64(bytes)/float64(r.Snapshots.NamespaceBytes), label)
 	}
 	set(fullestDesc, float64(fullest)/float64(r.Snapshots.NamespaceBytes))
 }

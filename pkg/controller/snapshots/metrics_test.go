@@ -1,6 +1,7 @@
 package snapshots
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -10,7 +11,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup/setuptest"
 )
 
-func TestCollect_ReportsTheShareOfTheFullestNamespace(t *testing.T) {
+func TestCollect_ReportsTheShareOfEachNamespace_AndOfTheFullest(t *testing.T) {
 	stored := func(namespace, name string, bytes int64) client.Object {
 		snapshot := setuptest.ReadySnapshot(name)
 		snapshot.Namespace = namespace
@@ -18,7 +19,7 @@ func TestCollect_ReportsTheShareOfTheFullestNamespace(t *testing.T) {
 		return snapshot
 	}
 	w := newWorld(t, stored("one", "a", 400), stored("one", "b", 350), stored("two", "c", 500))
-	var values []float64
-	w.r.collect(func(_ *metrics.Desc, value float64, _ ...string) { values = append(values, value) })
-	assert.Equal(t, []float64{0.75}, values)
+	values := map[string]float64{}
+	w.r.collect(func(_ *metrics.Desc, value float64, labels ...string) { values[strings.Join(labels, "")] = value })
+	assert.Equal(t, map[string]float64{"": 0.75, "one": 0.75, "two": 0.5}, values)
 }
