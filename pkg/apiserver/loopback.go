@@ -4,6 +4,7 @@ import (
 	"crypto/subtle"
 	"net/http"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
 )
 
@@ -13,7 +14,7 @@ func markOwnRequests(next http.Handler, token string) http.Handler {
 	own := []byte("Bearer " + token)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if token != "" && subtle.ConstantTimeCompare([]byte(r.Header.Get("Authorization")), own) == 1 {
-			r = r.WithContext(access.ByServer(r.Context()))
+			r = r.WithContext(accounting.ReceiveCause(access.ByServer(r.Context()), r.Header))
 		}
 		next.ServeHTTP(w, r)
 	})

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"k8s.io/apimachinery/pkg/util/wait"
 	genericapiserver "k8s.io/apiserver/pkg/server"
 	"k8s.io/client-go/rest"
 	"k8s.io/klog/v2"
@@ -13,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/endings"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller"
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
@@ -120,6 +122,7 @@ func (o *Options) serve(ctx context.Context, group *errgroup.Group, traces *trac
 		Workspaces: o.Workspaces.forControllers(), Network: o.Egress.forControllers(o.ServiceName, resolver), Keys: config.Keys.Ring, Sessions: config.Sessions,
 		MigrateClaim: server.claims.Migrate, Platform: o.Platform.Platform, Snapshots: config.Snapshots,
 	}
+	controllers.WhileLeading = server.recoverRecords
 	controllers.Network.HasDNS = len(nameServers) > 0
 	controllers.Network.Control = o.Egress.control(o.Generic.SecureServing.BindAddress)
 	traces.applyToControllers(&controllers)
@@ -128,6 +131,15 @@ func (o *Options) serve(ctx context.Context, group *errgroup.Group, traces *trac
 		return err
 	}
 	return server.run(ctx, group, controllers, ports)
+}
+
+// recoverRecords looks for claims that have ended without a record, until ctx ends.
+func (s *Server) recoverRecords(ctx context.Context) {
+	wait.UntilWithContext(ctx, func(ctx context.Context) {
+		if err := s.claims.FollowDeletions(ctx, s.endings.Recover); ctx.Err() == nil {
+			klog.FromContext(ctx).Error(err, "Following the deletions of claims")
+		}
+	}, endings.Patience)
 }
 
 // run runs the server's parts in the group. If one fails, all end. When ctx ends, the controllers end at once, so that another replica takes
@@ -168,6 +180,7 @@ func (s *Server) run(ctx context.Context, group *errgroup.Group, controllers con
 	group.Go(func() error { return s.neighbours.Start(serving) })
 	group.Go(func() error { s.claims.Waiters.Run(serving); return nil })
 	group.Go(func() error { s.free.Run(serving); return nil })
+	group.Go(func() error { s.endings.Run(serving); return nil })
 	group.Go(func() error { s.keys.Run(serving); return nil })
 	group.Go(func() error { return ports.serve(servingPods, s.pods) })
 	group.Go(func() error {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"os"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -19,6 +20,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned"
 	"github.com/altairalabs/omnia-sandboxes/internal/budget"
+	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/endings"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
 	"github.com/altairalabs/omnia-sandboxes/pkg/neighbours"
 	"github.com/altairalabs/omnia-sandboxes/pkg/podendpoint"
@@ -48,6 +50,7 @@ type Server struct {
 	etcd       *txn.Client
 	keys       *keystore.Store
 	pods       *podendpoint.Endpoint
+	endings    *endings.Publisher
 }
 
 // New builds the server and installs the group. It starts nothing.
@@ -66,6 +69,7 @@ func (c *Config) New() (*Server, error) {
 	// The controllers' metrics cannot be part of /metrics: both registries have metrics of the same names (workqueue_*) with different labels.
 	generic.Handler.NonGoRestfulMux.Handle("/metrics/controllers", promhttp.HandlerFor(metrics.Registry, promhttp.HandlerOpts{}))
 	s := &Server{Generic: generic, neighbours: reader, etcd: c.Etcd, keys: c.Keys}
+	s.endings = endings.New(os.Stdout, c.Host.CoreV1(), c.Clock)
 	resources, err := s.sessionResources(c, completed)
 	if err != nil {
 		return nil, err
@@ -148,7 +152,7 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 		Authorizer: completed.Authorization.Authorizer, Admission: completed.AdmissionControl, MaxWaiters: c.MaxWaiters,
 		Sessions: sessions.Find, EnrolmentClass: c.EnrolmentClass, MaxKeep: c.MaxKeep, PreviewDomain: c.PreviewDomain,
 		Sandboxes: boxes.FindCached, SendVariables: portproxy.SendVariables, Namespaces: namespaces, Snapshots: s.snapshots,
-		Builds: builds, Uploads: c.uploads(),
+		Builds: builds, Uploads: c.uploads(), Publish: s.endings.Publish,
 	})
 	if err != nil {
 		return nil, err

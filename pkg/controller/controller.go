@@ -36,12 +36,14 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/agentsessions"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/browsersessions"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/builds"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/cachetrim"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/claim"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/enforcement"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/tenants"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/issuer"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/places"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/probes"
@@ -89,6 +91,8 @@ type Config struct {
 	Confirm func(context.Context) error
 	// MigrateClaim converts a claim of format 1.
 	MigrateClaim setup.ClaimMigrator
+	// WhileLeading runs beside the controllers, until its context ends. It may be nil.
+	WhileLeading func(context.Context)
 	// StoreSince is when that store was accepted in place of another; the zero time if it was not.
 	StoreSince time.Time
 	// ToolsImage is the image of the init container of new sandboxes.
@@ -138,7 +142,9 @@ func runTerm(ctx context.Context, cfg Config, replica *leadership.Candidate) err
 	if err != nil {
 		return fmt.Errorf("creating the controllers' manager: %w", err)
 	}
-	own, err := cluster.New(uncompressed(t.Client(cfg.Loopback, "own")), func(o *cluster.Options) {
+	loopback := uncompressed(t.Client(cfg.Loopback, "own"))
+	loopback.Wrap(accounting.SendCause)
+	own, err := cluster.New(loopback, func(o *cluster.Options) {
 		o.Scheme = ownScheme()
 		o.Logger = klog.FromContext(ctx)
 		o.Cache = cache.Options{DefaultTransform: cachetrim.Trim}
@@ -166,13 +172,23 @@ func runTerm(ctx context.Context, cfg Config, replica *leadership.Candidate) err
 	if to.API, err = sandboxv1alpha1.NewForConfigAndClient(own.GetConfig(), own.GetHTTPClient()); err != nil {
 		return fmt.Errorf("making a client of our own group: %w", err)
 	}
-	if err := addControllers(t.Context(), to); err != nil {
+	if err := errors.Join(addControllers(t.Context(), to), manager.Add(leaderTask(cfg.WhileLeading))); err != nil {
 		return err
 	}
 	if err := manager.Start(t.Context()); err != nil {
 		return errors.Join(t.Over(), fmt.Errorf("running the controllers: %w", err))
 	}
 	return t.Over()
+}
+
+// leaderTask is a manager's runnable, which does nothing if it is nil.
+type leaderTask func(context.Context)
+
+func (run leaderTask) Start(ctx context.Context) error {
+	if run != nil {
+		run(ctx)
+	}
+	return nil
 }
 
 // uncompressed has a client ask for no compression. An API server would compress each event of a watch by itself, which costs both sides more time than
@@ -237,7 +253,7 @@ func addControllers(ctx context.Context, to setup.Clusters) error {
 	if err := reschedule.Add(to); err != nil {
 		return err
 	}
-	if err := sweeper.Add(to); err != nil {
+	if err := errors.Join(sweeper.Add(to), tenants.Add(to)); err != nil {
 		return err
 	}
 	return toolregistry.Add(ctx, to)

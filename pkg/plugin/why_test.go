@@ -1,14 +1,19 @@
 package plugin
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
@@ -47,5 +52,43 @@ func TestWhy_AClaimWithSettings_ShowsThem_AndBlamesOnlyARealChangeOfItsClass(t *
 		_, out := w.run("why a")
 		assert.Regexp(t, `Image: +registry.example.com/task:1\n +Size: +memory 2Gi.*\n +May reach: nothing, because`, out, name)
 		assert.Equal(t, name == "a changed class", strings.Contains(out, "which has changed since"), out)
+	}
+}
+
+func endedEvent(t *testing.T, claim, uid, session, cause string, at time.Time) *corev1.Event {
+	text, err := json.Marshal(accounting.Record{
+		Claim: claim, UID: types.UID(uid), Session: session, CreatedBy: "ann", Cause: cause, Message: "of \x1b[2J",
+		EndedAt: at, Limits: accounting.Size{CPU: 0.5, MemoryBytes: 512 << 20},
+	})
+	require.NoError(t, err)
+	event := &corev1.Event{ObjectMeta: named(claim + "." + uid)}
+	event.InvolvedObject = corev1.ObjectReference{Kind: v1alpha1.SandboxClaimKind, Name: claim, UID: types.UID(uid)}
+	event.Labels = map[string]string{v1alpha1.LabelSession: session}
+	event.Annotations = map[string]string{v1alpha1.AnnotationRecord: string(text)}
+	return event
+}
+
+func TestWhy_WhatHasEnded_IsExplainedByItsLastEvent_UnlessItExistsAgain(t *testing.T) {
+	now := time.Now()
+	const idle = `^Claim gone has ended \(Idle\)(?s:.*)Creator: +ann(?s:.*)0.5 CPU, 512Mi memory(?s:.*)`
+	for name, want := range map[string]string{
+		"gone":    idle + "Earlier: +gone.*Released",
+		"chat":    idle + "Earlier: +gone.*Released",
+		"first":   `^Claim gone has ended \(Released\)`,
+		"a":       "^Bound",
+		"s":       "^Bound",
+		"fix":     "^Agent session fix has been deleted(?s:.*)Completed.*it exited",
+		"ags/fix": "^Agent session fix has been deleted",
+		"never":   "has no claim never",
+	} {
+		w := newWorld(t)
+		w.others = append(w.others, endedEvent(t, "gone", "second", "chat", "Idle", now),
+			endedEvent(t, "gone", "first", "chat", "Released", now.Add(-time.Minute)),
+			endedEvent(t, "a", "earlier", "s", "Idle", now),
+			&corev1.Event{ObjectMeta: named("fix.1"), Reason: "Completed", Message: "it exited",
+				InvolvedObject: corev1.ObjectReference{Kind: v1alpha1.AgentSessionKind, Name: "fix"}})
+		_, out := w.run("why " + name)
+		assert.Regexp(t, want, out, name)
+		assert.NotContains(t, out, "\x1b")
 	}
 }

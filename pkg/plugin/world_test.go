@@ -89,7 +89,15 @@ func newWorld(t *testing.T) *world {
 func (w *world) run(line string) (int, string) {
 	objects := fake.NewClientBuilder().WithScheme(cluster.Scheme()).
 		WithObjects(append(w.others, w.claim, w.runtime, w.registry)...).
-		WithIndex(&corev1.Event{}, "involvedObject.name", func(client.Object) []string { return []string{"box-0"} }).
+		WithIndex(&corev1.Event{}, "involvedObject.name", func(event client.Object) []string {
+			return []string{cmp.Or(event.(*corev1.Event).InvolvedObject.Name, "box-0")}
+		}).
+		WithIndex(&corev1.Event{}, "involvedObject.kind", func(event client.Object) []string {
+			return []string{event.(*corev1.Event).InvolvedObject.Kind}
+		}).
+		WithIndex(&corev1.Event{}, "involvedObject.uid", func(event client.Object) []string {
+			return []string{string(event.(*corev1.Event).InvolvedObject.UID)}
+		}).
 		WithIndex(&v1alpha1.SandboxClaim{}, "spec.sessionID", func(claim client.Object) []string {
 			return []string{claim.(*v1alpha1.SandboxClaim).Spec.SessionID}
 		}).

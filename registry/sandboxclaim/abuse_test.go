@@ -60,7 +60,7 @@ func TestBacklog_FollowsEachClaim(t *testing.T) {
 	w := newWorld(t, 10)
 	name := ClaimName("my-agent", "s", "shell/default")
 	for what, ends := range map[string]func(){
-		"it is deleted":     func() { require.NoError(t, w.writes.Delete(w.agent(), w.get(name))) },
+		"it is deleted":     func() { require.NoError(t, w.deleteClaim(w.get(name))) },
 		"it fails":          func() { w.becomes(name, sandbox.PhaseFailed, v1alpha1.ReasonClassNotFound, "") },
 		"it gets a sandbox": func() { w.set(name, func(s *sandbox.SandboxClaimStatus) { s.SandboxName = "a-sandbox" }) },
 	} {
@@ -69,7 +69,7 @@ func TestBacklog_FollowsEachClaim(t *testing.T) {
 		ends()
 		require.Eventually(t, func() bool { return waitingClaims(w) == 0 }, patience, time.Millisecond, what)
 		if claim, err := w.writes.Get(w.agent(), name); err == nil {
-			require.NoError(t, w.writes.Delete(w.agent(), claim))
+			require.NoError(t, w.deleteClaim(claim))
 		}
 	}
 }
@@ -125,7 +125,7 @@ func TestRuntimeMadeAnew_DoesNotGetItsPredecessorsSandboxes(t *testing.T) {
 	requireStatus(t, err, http.StatusConflict, metav1.StatusReasonConflict)
 	assert.Contains(t, err.Error(), "an earlier AgentRuntime of this name")
 
-	require.NoError(t, w.writes.Delete(w.agent(), w.get(name)))
+	require.NoError(t, w.deleteClaim(w.get(name)))
 	got, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))
 	require.NoError(t, err)
 	assert.True(t, got.Created)

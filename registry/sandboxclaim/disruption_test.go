@@ -47,7 +47,7 @@ func TestAcquire_AfterAClaimThatWasBound_SaysHowThatEnded(t *testing.T) {
 		if bound {
 			claim = w.set(got.ClaimName, func(s *sandbox.SandboxClaimStatus) { s.BoundAt = s.QueuedAt })
 		}
-		require.NoError(t, w.writes.Delete(w.agent(), claim))
+		require.NoError(t, w.deleteClaim(claim))
 		require.Eventually(t, func() bool { _, known := other.writes.Waiters.Endings.Before(claim); return known == bound }, time.Minute, time.Millisecond)
 		got, err = other.acquire(other.agent(), v1alpha1.AnyClaim, body)
 		require.NoError(t, err)

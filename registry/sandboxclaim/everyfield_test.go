@@ -136,7 +136,7 @@ func TestEverySetting_SurvivesAResumeAReplacementAndARetry_AndIsListed(t *testin
 				settings.Image = fieldSamples["Image"].(string)
 				w = withSnapshotOrigin(t, sandbox.SandboxSettings{Image: settings.Image})
 				w.taken("one", settings.Snapshot)
-				require.NoError(t, w.writes.Delete(w.agent(), w.get(shellClaim)))
+				require.NoError(t, w.deleteClaim(w.get(shellClaim)))
 			}
 			acquire := func(body *sandbox.SandboxAcquire) *sandbox.SandboxAcquireStatus {
 				t.Helper()

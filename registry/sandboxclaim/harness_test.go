@@ -32,6 +32,7 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd"
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd/etcdtest"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
@@ -73,6 +74,8 @@ type world struct {
 	mu       sync.Mutex
 	runtimes map[string]*omniav1alpha1.AgentRuntime
 	registry *omniav1alpha1.ToolRegistry
+	// records are those of the claims that this replica has deleted.
+	records []accounting.Record
 	// workspace owns the namespace; nil if none does.
 	workspace *omniav1alpha1.Workspace
 	// reads are this replica's reads of claims, and recordReads those of WorkspaceDirectories.
@@ -133,7 +136,7 @@ func (w *world) serve(maxWaiters int) {
 		Scheme: w.etcd.Scheme, RESTOptions: options{w.etcd, &w.reads}, Clock: w.clock, Neighbours: w, Authorizer: authorizer.AuthorizerFunc(w.authorize),
 		Classes: w.class, Free: w.boxes.Free, Pools: func(context.Context, string, string) bool { return true }, Etcd: client, MaxWaiters: maxWaiters,
 		Workspaces: w.newWorkspaces(client), Keys: func() keys.Ring { return keys.Ring{{}} }, MaxKeep: 24 * time.Hour,
-		Snapshots: w.newSnapshots(), Builds: w.newBuilds(maxSnapshots),
+		Snapshots: w.newSnapshots(), Builds: w.newBuilds(maxSnapshots), Publish: w.publish,
 	}
 	storage, err := NewStorage(w.config)
 	require.NoError(w.t, err)
@@ -376,4 +379,9 @@ func (w *world) byHand(claim *sandbox.SandboxClaim) (*sandbox.SandboxClaim, erro
 		return nil, err
 	}
 	return obj.(*sandbox.SandboxClaim), nil
+}
+
+// deleteClaim deletes a claim, unless it has changed.
+func (w *world) deleteClaim(claim *sandbox.SandboxClaim) error {
+	return w.writes.Delete(w.agent(), claim, accounting.Because(accounting.Deleted, "a test says so"))
 }

@@ -79,7 +79,7 @@ var projectA = sandbox.SandboxMount{Role: "project", ID: "a", Path: "arena/works
 
 func (w *world) ends(claim *sandbox.SandboxClaim) {
 	w.t.Helper()
-	require.NoError(w.t, w.writes.Delete(w.agent(), claim))
+	require.NoError(w.t, w.deleteClaim(claim))
 }
 
 func (w *world) isGone(name string) bool {

@@ -61,7 +61,7 @@ func TestSetHosts_FailsIfAnotherListOrTheEndComesFirst(t *testing.T) {
 	refused{409, "HostsNotConfirmed", "another call has replaced it"}.require(t, <-result)
 
 	result = emptyingHosts(w)
-	require.NoError(t, w.writes.Delete(w.agent(), w.get(shellClaim)))
+	require.NoError(t, w.deleteClaim(w.get(shellClaim)))
 	refused{410, "SandboxEnded", "before its list"}.require(t, <-result)
 }
 

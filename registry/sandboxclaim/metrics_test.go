@@ -91,7 +91,7 @@ func claimsOfEveryOutcome(w *world) {
 	w.becomes(of("bound"), sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
 	w.hold("ending", "shell/default")
 	w.finalizers(of("ending"), "example.test/hold")
-	require.NoError(w.t, w.writes.Delete(w.agent(), w.get(of("ending"))))
+	require.NoError(w.t, w.deleteClaim(w.get(of("ending"))))
 	w.hold("full", "shell/a", "shell/b")
 	w.hold("queued", "shell/default")
 	w.fill("queued", sessionLimits["maxPerSession"].handles...)

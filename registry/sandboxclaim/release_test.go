@@ -65,7 +65,7 @@ func TestRelease(t *testing.T) {
 		"being deleted: left": {before: func(w *world, name string) {
 			bound(w, name)
 			w.finalizers(name, "example.test/hold")
-			require.NoError(t, w.writes.Delete(w.agent(), w.get(name)))
+			require.NoError(t, w.deleteClaim(w.get(name)))
 		}},
 	}
 	for name, tt := range tests {
@@ -203,13 +203,13 @@ func TestReleaseDecidesAgainWhenTheClaimChanged(t *testing.T) {
 		},
 		"gone meanwhile: nothing is left to do": {
 			func(w *world, name string) { w.becomes(name, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "") },
-			func(w *world, name string) { require.NoError(w.t, w.writes.Delete(w.agent(), w.get(name))) },
+			func(w *world, name string) { require.NoError(w.t, w.deleteClaim(w.get(name))) },
 			false, 0,
 		},
 		"another claim of the name by now: left": {
 			func(*world, string) {},
 			func(w *world, name string) {
-				require.NoError(w.t, w.writes.Delete(w.agent(), w.get(name)))
+				require.NoError(w.t, w.deleteClaim(w.get(name)))
 				w.hold("s", "shell/default")
 			},
 			false, 0,
@@ -311,7 +311,7 @@ func TestReleaseWithdrawnMeanwhile(t *testing.T) {
 	assert.Equal(t, &sandbox.ReleasedClaim{Name: name, UID: read.UID}, got)
 	assert.Equal(t, used.ResourceVersion, w.get(name).ResourceVersion)
 
-	require.NoError(t, w.writes.Delete(w.agent(), used))
+	require.NoError(t, w.deleteClaim(used))
 	got, err = w.writes.CancelRelease(w.agent(), read, false)
 	require.NoError(t, err)
 	assert.Nil(t, got)

@@ -75,9 +75,9 @@ func TestAcquireCreatesAVanishedClaimAgainOnce(t *testing.T) {
 	name := ClaimName("my-agent", "s", "shell/default")
 	out := w.waiting(w.agent(), acquireOf("s", "shell/default", 25))
 	first := w.get(name)
-	require.NoError(t, w.writes.Delete(w.agent(), first))
+	require.NoError(t, w.deleteClaim(first))
 	require.Eventually(t, func() bool { c, err := w.writes.Get(w.agent(), name); return err == nil && c.UID != first.UID }, patience, time.Millisecond)
-	require.NoError(t, w.writes.Delete(w.agent(), w.get(name)))
+	require.NoError(t, w.deleteClaim(w.get(name)))
 	_, err := w.result(out)
 	assert.True(t, v1alpha1.IsSandboxEnded(err), "%v", err)
 }
@@ -89,7 +89,7 @@ func TestAcquireWaitsOutATerminatingPredecessor(t *testing.T) {
 	require.NoError(t, err)
 	first := w.get(name)
 	w.finalizers(name, "example.test/hold")
-	require.NoError(t, w.writes.Delete(w.agent(), w.get(name)))
+	require.NoError(t, w.deleteClaim(w.get(name)))
 	_, err = w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))
 	assert.True(t, apierrors.IsServerTimeout(err), "whoever does not wait is told to ask again: %v", err)
 	assert.ErrorContains(t, err, "still has the finalizers example.test/hold", "only whoever set it can remove it")
@@ -115,7 +115,7 @@ func TestAcquireVanishedUnderMustExist(t *testing.T) {
 	body := acquireOf("s", "shell/default", 25)
 	body.Spec.MustExist = true
 	out := w.waiting(w.agent(), body)
-	require.NoError(t, w.writes.Delete(w.agent(), w.get(name)))
+	require.NoError(t, w.deleteClaim(w.get(name)))
 	_, err := w.result(out)
 	assert.True(t, v1alpha1.IsSandboxEnded(err), "it is not created again: %v", err)
 }
@@ -141,7 +141,7 @@ func TestAcquireReplacementThatVanishesIsCreatedAgainOnce(t *testing.T) {
 	for range 2 {
 		require.Eventually(t, func() bool { c, err := w.writes.Get(w.agent(), name); return err == nil && c.UID != met.UID }, patience, time.Millisecond)
 		met = w.get(name)
-		require.NoError(t, w.writes.Delete(w.agent(), met))
+		require.NoError(t, w.deleteClaim(met))
 	}
 	_, err := w.result(out)
 	assert.True(t, v1alpha1.IsSandboxEnded(err), "%v", err)
@@ -224,7 +224,7 @@ func TestAcquireReplacement_IsOnBehalfOfTheSame(t *testing.T) {
 // A Bound claim may end after an acquire has read it, and before it records that the claim is in use.
 func TestAcquireOfAClaimThatEndsUnderIt(t *testing.T) {
 	for name, end := range map[string]func(w *world, name string){
-		"reaped: created again": func(w *world, name string) { require.NoError(w.t, w.writes.Delete(w.agent(), w.get(name))) },
+		"reaped: created again": func(w *world, name string) { require.NoError(w.t, w.deleteClaim(w.get(name))) },
 		"failed: replaced": func(w *world, name string) {
 			w.becomes(name, sandbox.PhaseFailed, v1alpha1.ReasonSandboxNeverReady, "too long")
 		},

@@ -272,7 +272,7 @@ func TestAFork_HasAllSettingsOfItsOrigin_AndAnyOtherClaimOnlyImageAndSize(t *tes
 
 	_, err = w.acquire(w.agent(), anyClaim, forking("more", sandbox.SandboxSettings{Snapshot: id, AutoResume: true}))
 	refused{422, "Invalid", "a fork has the settings of its origin"}.require(t, err)
-	require.NoError(t, w.writes.Delete(w.agent(), w.get(shellClaim)))
+	require.NoError(t, w.deleteClaim(w.get(shellClaim)))
 	_, err = w.acquire(w.agent(), anyClaim, forking("late", sandbox.SandboxSettings{Snapshot: id}))
 	refused{410, "SandboxEnded", "the sandbox to fork has ended"}.require(t, err)
 }

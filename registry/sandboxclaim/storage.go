@@ -17,9 +17,12 @@ import (
 	corev1listers "k8s.io/client-go/listers/core/v1"
 	"k8s.io/utils/clock"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/builds"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
@@ -59,6 +62,8 @@ type Config struct {
 	Etcd       *txn.Client         // creates claims under conditions, and together with the write that binds a Sandbox
 	Admission  admission.Interface // admits the claims that acquire creates; may be nil
 	MaxWaiters int                 // how many acquires may wait at once in this replica
+	// Publish gets the record of each claim that this replica deletes. It may be nil.
+	Publish func(accounting.Record)
 }
 
 // Storage serves SandboxClaim and its subresources.
@@ -85,14 +90,16 @@ type Storage struct {
 	BuildProgress   *BuildProgressREST
 	Upload          *UploadREST
 
-	writes *claims.Store
+	writes      *claims.Store
+	etcd        *txn.Client
+	restOptions generic.RESTOptionsGetter
 }
 
 // NewStorage builds the storage of claims, and the subresources of claims, snapshots and builds.
 func NewStorage(cfg Config) (*Storage, error) {
 	store, err := claims.NewStore(claims.Config{
 		Scheme: cfg.Scheme, RESTOptions: cfg.RESTOptions, Etcd: cfg.Etcd, Clock: cfg.Clock,
-		Admission: cfg.Admission, MaxWaiters: cfg.MaxWaiters,
+		Admission: cfg.Admission, MaxWaiters: cfg.MaxWaiters, Publish: cfg.Publish,
 		Callers: &callers.Checker{Neighbours: cfg.Neighbours, Authorizer: cfg.Authorizer, Users: cfg.Workspaces.Users},
 	})
 	if err != nil {
@@ -140,7 +147,7 @@ func withSubresources(store *claims.Store, cfg Config) *Storage {
 		BuildProgress:   builds.NewProgressREST(shared, cfg.Builds),
 		Upload:          builds.NewUploadREST(shared, cfg.Builds, cfg.Snapshots, cfg.Uploads),
 
-		writes: store,
+		writes: store, etcd: cfg.Etcd, restOptions: cfg.RESTOptions,
 	}
 }
 
@@ -157,6 +164,17 @@ func (s *Storage) BindClaim(ctx context.Context, ready *v1alpha1.Sandbox) error 
 // Migrate converts a claim of format 1. Only the leader may call it.
 func (s *Storage) Migrate(ctx context.Context, namespace, name, resourceVersion string) (metav1.Object, error) {
 	return s.writes.Migrate(ctx, namespace, name, resourceVersion)
+}
+
+// FollowDeletions calls deleted for each claim that any replica deletes, or has deleted within etcd's history. It
+// returns when ctx ends or the watch fails.
+func (s *Storage) FollowDeletions(ctx context.Context, deleted func(*v1alpha1.SandboxClaim)) error {
+	return s.etcd.FollowDeletions(ctx, s.writes.Main, s.restOptions, func(object runtime.Object) {
+		claim := claims.Versioned(object.(*sandbox.SandboxClaim))
+		if !lifecycle.HasFormat1Name(claim) { // or its migration has only moved it
+			deleted(claim)
+		}
+	})
 }
 
 // SessionOf gives the session of a claim, as far as this replica's cache knows it.

@@ -299,7 +299,7 @@ func TestAcquireRuntimeDeletedMeanwhile_IsNamed(t *testing.T) {
 	w.mu.Lock()
 	delete(w.runtimes, "my-agent")
 	w.mu.Unlock()
-	require.NoError(t, w.writes.Delete(w.agent(), w.get(ClaimName("my-agent", "s", "shell/default"))))
+	require.NoError(t, w.deleteClaim(w.get(ClaimName("my-agent", "s", "shell/default"))))
 	_, err := w.result(out)
 	require.True(t, apierrors.IsNotFound(err), "%v", err)
 	assert.ErrorContains(t, err, `agentruntimes.omnia.altairalabs.ai "my-agent" not found`)

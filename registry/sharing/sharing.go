@@ -52,6 +52,7 @@ func (c codec) Decode(data []byte, defaults *schema.GroupVersionKind, into runti
 	switch o := object.(type) {
 	case *sandbox.SandboxClaim:
 		shareMeta(&o.ObjectMeta)
+		o.Status.Allocation = interned.Of(o.Status.Allocation)
 		interned.Conditions(o.Status.Conditions)
 	case *sandbox.AgentSession:
 		shareMeta(&o.ObjectMeta)

@@ -15,6 +15,7 @@ import (
 	"k8s.io/apiserver/pkg/storage"
 	"k8s.io/apiserver/pkg/storage/etcd3"
 	"k8s.io/apiserver/pkg/storage/storagebackend"
+	"k8s.io/apiserver/pkg/storage/value"
 	"k8s.io/apiserver/pkg/storage/value/encrypt/identity"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/etcd"
@@ -71,18 +72,21 @@ func Over(store *genericregistry.Store, getter generic.RESTOptionsGetter, client
 		return nil, fmt.Errorf("finding the storage of %s: %w", store.DefaultQualifiedResource, err)
 	}
 	cfg, versioner := options.StorageConfig, storage.APIObjectVersioner{}
-	transformer := cfg.Transformer
-	if transformer == nil {
-		transformer = identity.NewEncryptCheckTransformer()
-	}
 	raw, err := etcd3.New(client.etcd, nil, cfg.Codec, store.NewFunc, store.NewListFunc, cfg.Prefix, path.Join("/", options.ResourcePrefix),
-		cfg.GroupResource, transformer, cfg.LeaseManagerConfig, etcd3.NewDefaultDecoder(cfg.Codec, versioner), versioner)
+		cfg.GroupResource, transformerOf(cfg), cfg.LeaseManagerConfig, etcd3.NewDefaultDecoder(cfg.Codec, versioner), versioner)
 	if err != nil {
 		return nil, fmt.Errorf("building the storage of %s whose writes can be joined: %w", cfg.GroupResource, err)
 	}
 	out := *store
 	out.Storage, out.DestroyFunc = genericregistry.DryRunnableStorage{Storage: joinable{raw}, Codec: cfg.Codec}, nil
 	return &out, nil
+}
+
+func transformerOf(cfg *storagebackend.ConfigForResource) value.Transformer {
+	if cfg.Transformer == nil {
+		return identity.NewEncryptCheckTransformer()
+	}
+	return cfg.Transformer
 }
 
 // joinable adds to a storage what joined writes need.

@@ -22,6 +22,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/transfers"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
@@ -149,11 +150,13 @@ func (r *Reconciler) cleanUp(ctx context.Context, build reconcile.Request) error
 }
 
 func (r *Reconciler) endSandboxes(ctx context.Context, build reconcile.Request, exceptSession string) error {
+	cause := accounting.Because(accounting.BuildEnded, "build %s no longer needs it", build.Name)
 	var claims v1alpha1.SandboxClaimList
 	err := r.Own.List(ctx, &claims, client.InNamespace(build.Namespace), client.MatchingFields{byBuild: build.Name})
 	for _, claim := range setup.Pointers(claims.Items) {
 		if claim.DeletionTimestamp == nil && claim.Spec.SessionID != exceptSession {
-			err = errors.Join(err, client.IgnoreNotFound(r.Own.Delete(ctx, claim, client.Preconditions{UID: &claim.UID})))
+			deleteErr := r.Own.Delete(accounting.WithCause(ctx, cause), claim, client.Preconditions{UID: &claim.UID})
+			err = errors.Join(err, client.IgnoreNotFound(deleteErr))
 		}
 	}
 	return err

@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
 	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/claimstatus"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/classes"
@@ -27,6 +28,7 @@ func (r *Reconciler) reconcileEnrolment(ctx context.Context, claim *v1alpha1.San
 	}
 	step, s, before := facts.Next(), facts.Sandbox, claim.DeepCopy()
 	if step.Delete {
+		ctx = accounting.WithCause(ctx, accounting.Because(accounting.EnrolmentEnded, "its sign-in is over"))
 		return reconcile.Result{}, client.IgnoreNotFound(r.Own.Delete(ctx, claim, client.Preconditions{UID: &claim.UID}))
 	}
 	if step.Create {

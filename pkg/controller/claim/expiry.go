@@ -13,6 +13,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/metrics"
@@ -57,7 +58,8 @@ func (r *Reconciler) end(ctx context.Context, claim *v1alpha1.SandboxClaim, runt
 	if wait, err := r.promoteFirst(ctx, claim, runtime, expiry); err != nil || wait > 0 {
 		return reconcile.Result{RequeueAfter: wait}, err
 	}
-	err := r.Own.Delete(ctx, claim, setup.AsRead(claim))
+	cause := accounting.Because(string(expiry.Cause), "%s", whyExpired(claim, expiry.Cause))
+	err := r.Own.Delete(accounting.WithCause(ctx, cause), claim, setup.AsRead(claim))
 	switch {
 	case apierrors.IsNotFound(err):
 		return reconcile.Result{}, nil
@@ -74,32 +76,38 @@ func (r *Reconciler) end(ctx context.Context, claim *v1alpha1.SandboxClaim, runt
 
 // recordExpired records an Event about a claim that has expired, and the same about its runtime, because the claim no longer exists.
 func (r *Reconciler) recordExpired(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime, expiry lifecycle.Expiry) {
-	at := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 	event := setup.Event{
-		Regarding: setup.Ref(claim), Related: setup.RuntimeRef(runtime), Type: corev1.EventTypeNormal, Reason: reasonReaped, Action: setup.ActionDelete,
+		Regarding: setup.Ref(claim), Related: setup.RuntimeRef(runtime),
+		Type: corev1.EventTypeNormal, Reason: reasonReaped, Action: setup.ActionDelete,
+		Note: fmt.Sprintf("claim %s was deleted, because %s", claim.Name, whyExpired(claim, expiry.Cause)),
 	}
-	var why string
-	switch expiry.Cause {
-	case lifecycle.ExpiredRelease:
-		event.Reason, why = reasonReleased, "its conversation has ended and its grace period expired at "+at(claim.Status.ReleaseAt.Time)
-	case lifecycle.ExpiredStopped:
-		event.Reason, why = reasonReleased, "its caller asked it to end at "+at(claim.Status.Stop.At.Time)
-	case lifecycle.ExpiredGroup:
-		why = "another member of its group has ended"
-	case lifecycle.ExpiredUnfit:
-		event.Type = corev1.EventTypeWarning
-		why = "the cluster cannot hold all pods of its group: " +
-			v1alpha1.ReadyCondition(claim.Status.Conditions).Message
-	case lifecycle.ExpiredUnsaved:
-		event.Type = corev1.EventTypeWarning
-		why = lifecycle.SuspensionFailure(claim)
-	default:
-		why = "nobody has used it since " + at(claim.Status.LastUsedAt.Time)
+	if expiry.WasAskedFor() {
+		event.Reason = reasonReleased
 	}
-	event.Note = fmt.Sprintf("claim %s was deleted, because %s", claim.Name, why)
+	if expiry.Cause == lifecycle.ExpiredUnfit || expiry.Cause == lifecycle.ExpiredUnsaved {
+		event.Type = corev1.EventTypeWarning
+	}
 	r.Events.Tell(event)
 	event.Regarding, event.Related = event.Related, event.Regarding
 	r.Events.Tell(event)
+}
+
+func whyExpired(claim *v1alpha1.SandboxClaim, cause lifecycle.ExpiryCause) string {
+	at := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+	switch cause {
+	case lifecycle.ExpiredRelease:
+		return "its conversation has ended and its grace period expired at " + at(claim.Status.ReleaseAt.Time)
+	case lifecycle.ExpiredStopped:
+		return "its caller asked it to end at " + at(claim.Status.Stop.At.Time)
+	case lifecycle.ExpiredGroup:
+		return "another member of its group has ended"
+	case lifecycle.ExpiredUnfit:
+		return "the cluster cannot hold all pods of its group: " + v1alpha1.ReadyCondition(claim.Status.Conditions).Message
+	case lifecycle.ExpiredUnsaved:
+		return lifecycle.SuspensionFailure(claim)
+	default:
+		return "nobody has used it since " + at(claim.Status.LastUsedAt.Time)
+	}
 }
 
 // abandoned says whether the claim must be withdrawn, or sleep again, because no acquire waits for it any more. If an acquire may still wait, it returns when
@@ -115,7 +123,8 @@ func (r *Reconciler) abandoned(claim *v1alpha1.SandboxClaim) (bool, time.Duratio
 
 // withdraw deletes a claim that no acquire waits for, unless it has changed since it was read.
 func (r *Reconciler) withdraw(ctx context.Context, claim *v1alpha1.SandboxClaim) error {
-	err := r.Own.Delete(ctx, claim, setup.AsRead(claim))
+	cause := accounting.Because(accounting.Withdrawn, "no caller waited for it any more")
+	err := r.Own.Delete(accounting.WithCause(ctx, cause), claim, setup.AsRead(claim))
 	switch {
 	case apierrors.IsNotFound(err), apierrors.IsConflict(err):
 		return nil // a change queues the claim again

@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/tenantmetrics"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	shared "github.com/altairalabs/omnia-sandboxes/pkg/metrics"
@@ -44,10 +45,13 @@ func observeReconcile(took time.Duration, err error) {
 }
 
 // observeExpiry counts a claim when it has failed because it expired.
-func observeExpiry(before, after *v1alpha1.SandboxClaimStatus, expiry lifecycle.Expiry) {
+func observeExpiry(namespace string, before, after *v1alpha1.SandboxClaimStatus, expiry lifecycle.Expiry) {
 	if expiry.Failed != nil && before.Phase != v1alpha1.PhaseFailed && after.Phase == v1alpha1.PhaseFailed &&
 		v1alpha1.ReadyCondition(after.Conditions).Reason == string(expiry.Cause) {
 		shared.Ended.WithLabelValues(string(expiry.Cause)).Inc()
+		if expiry.Cause == lifecycle.ExpiredQueued {
+			tenantmetrics.QueueTimeouts.WithLabelValues(tenantmetrics.For(namespace)).Inc()
+		}
 	}
 }
 

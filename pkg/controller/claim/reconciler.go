@@ -128,7 +128,7 @@ func (r *Reconciler) update(ctx context.Context, claim *v1alpha1.SandboxClaim, s
 	if !written {
 		return reconcile.Result{RequeueAfter: setup.Soon}, nil
 	}
-	observeExpiry(&before.Status, &claim.Status, expiry)
+	observeExpiry(claim.Namespace, &before.Status, &claim.Status, expiry)
 	if err := r.suspend(ctx, claim, s); err != nil {
 		return reconcile.Result{}, err
 	}
@@ -182,6 +182,7 @@ func (r *Reconciler) follow(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, e
 	if s != nil {
 		lifecycle.NoteDisruption(claim, s, now.Time)
 		lifecycle.NoteHosts(claim, s)
+		lifecycle.NoteAllocation(claim, s) // a release before 0.6.0 may have bound it
 	}
 	if expiry.Stop != nil {
 		claim.Status.Stop = expiry.Stop

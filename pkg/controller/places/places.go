@@ -27,6 +27,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/claimstatus"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/volumes"
@@ -150,19 +151,21 @@ func (r *Reconciler) decide(ctx context.Context, key types.NamespacedName) (*pas
 
 // deleteSurplus deletes a Failed or sleeping claim, unless it has changed since it was read.
 func (r *Reconciler) deleteSurplus(ctx context.Context, p *pass, claim *v1alpha1.SandboxClaim) error {
-	err := r.Own.Delete(ctx, claim.DeepCopy(), setup.AsRead(claim))
+	cause := accounting.Because(string(lifecycle.ExpiredFailed), "its runtime has too many failed claims")
+	if lifecycle.Asleep(claim) {
+		cause = accounting.Because(string(lifecycle.ExpiredAsleep), "its runtime has too many suspended claims")
+	}
+	err := r.Own.Delete(accounting.WithCause(ctx, cause), claim.DeepCopy(), setup.AsRead(claim))
 	switch {
 	case apierrors.IsNotFound(err), apierrors.IsConflict(err):
 		return nil
 	case err != nil:
 		return fmt.Errorf("deleting %s claim %s/%s, of which its runtime has too many: %w", claim.Status.Phase, claim.Namespace, claim.Name, err)
 	}
-	cause := lifecycle.ExpiredFailed
 	if lifecycle.Asleep(claim) {
-		cause = lifecycle.ExpiredAsleep
 		r.recordSurplusAsleep(p, claim)
 	}
-	metrics.Ended.WithLabelValues(string(cause)).Inc()
+	metrics.Ended.WithLabelValues(cause.Reason).Inc()
 	return nil
 }
 

@@ -22,6 +22,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
@@ -174,7 +175,8 @@ func (c *Store) UpdateStatus(ctx context.Context, claim *sandbox.SandboxClaim,
 
 // Delete deletes the claim if it has not changed since it was read. The controller then deletes its sandbox. It goes
 // through admission as if the caller had deleted the claim.
-func (c *Store) Delete(ctx context.Context, claim *sandbox.SandboxClaim) error {
+func (c *Store) Delete(ctx context.Context, claim *sandbox.SandboxClaim, cause accounting.Cause) error {
+	ctx = accounting.WithCause(ctx, cause)
 	options := &metav1.DeleteOptions{
 		Preconditions:     &metav1.Preconditions{UID: ptr.To(claim.UID), ResourceVersion: ptr.To(claim.ResourceVersion)},
 		PropagationPolicy: ptr.To(metav1.DeletePropagationBackground),

@@ -20,6 +20,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
 	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 	"github.com/altairalabs/omnia-sandboxes/pkg/delegation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
@@ -182,7 +183,7 @@ func (e *enrolment) step(ctx context.Context) (*sandbox.SandboxClaim, error) {
 	case !own && e.named:
 		return nil, apierrors.NewNotFound(sandbox.Resource("sandboxclaims"), e.name)
 	case !dryrun.IsDryRun(e.options.DryRun):
-		err = e.claims.Delete(ctx, claim)
+		err = e.claims.Delete(ctx, claim, accounting.Because(accounting.EnrolmentEnded, "it was cancelled or replaced"))
 	}
 	if err != nil || e.spec.Cancel {
 		return nil, err

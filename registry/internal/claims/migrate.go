@@ -15,6 +15,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
@@ -58,6 +59,7 @@ func (c *Store) dropDuplicate(ctx context.Context, old *sandbox.SandboxClaim, na
 		return nil, fmt.Errorf("reading the second claim of the handle: %v", err) //nolint:errorlint // even NotFound must be tried again
 	}
 	asRead := &metav1.DeleteOptions{Preconditions: &metav1.Preconditions{ResourceVersion: &old.ResourceVersion}}
+	ctx = accounting.WithCause(ctx, accounting.Because(accounting.Replaced, "its handle also has the claim %s", name))
 	_, _, err = c.Main.Delete(ctx, old.Name, rest.ValidateAllObjectFunc, asRead)
 	return second, err
 }

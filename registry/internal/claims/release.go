@@ -21,6 +21,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims/claimmetrics"
@@ -164,7 +165,8 @@ func (c *Store) carryOut(ctx context.Context, claim *sandbox.SandboxClaim, due l
 	now time.Time) error {
 	switch {
 	case due.Delete:
-		if err := c.Delete(ctx, claim); err != nil {
+		cause := accounting.Because(accounting.Released, "it was released before it had a sandbox")
+		if err := c.Delete(ctx, claim, cause); err != nil {
 			return err
 		}
 		claimmetrics.Releases.WithLabelValues(claimmetrics.CauseAtOnce).Inc()

@@ -15,6 +15,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
 	"github.com/altairalabs/omnia-sandboxes/registry/sharing"
@@ -44,6 +45,7 @@ type Config struct {
 	Callers     *callers.Checker
 	Admission   admission.Interface // may be nil
 	MaxWaiters  int
+	Publish     func(accounting.Record) // gets the record of each claim that ends; may be nil
 }
 
 // NewStore builds the storage.
@@ -76,6 +78,9 @@ func NewStore(cfg Config) (*Store, error) {
 	}
 	if c.joinedStatus, err = txn.Over(c.Status, cfg.RESTOptions, cfg.Etcd); err != nil {
 		return nil, err
+	}
+	if cfg.Publish != nil {
+		store.Storage.Storage = recording{Interface: store.Storage.Storage, clock: cfg.Clock, publish: cfg.Publish}
 	}
 	return c, nil
 }

@@ -22,6 +22,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
+	"github.com/altairalabs/omnia-sandboxes/internal/jsonlog"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
@@ -36,12 +38,15 @@ type strategy struct {
 
 var _ rest.RESTGracefulDeleteStrategy = strategy{}
 
-// PrepareForCreate clears the status, except for what acquire sets, and sets queuedAt.
+// PrepareForCreate clears the status, except for what acquire sets, and sets queuedAt and createdBy.
 func (s strategy) PrepareForCreate(ctx context.Context, obj runtime.Object) {
 	claim := obj.(*sandbox.SandboxClaim)
 	now := s.clock.Now()
 	claim.Generation = 1
 	claim.Status = sandbox.SandboxClaimStatus{QueuedAt: &metav1.MicroTime{Time: now}}
+	if claim.Spec.Enrolment == nil { // whoever signs in is known only by a pseudonym
+		claim.Status.CreatedBy = jsonlog.Clip(userOf(ctx), accounting.MaxName)
+	}
 	if o, ok := originOf(ctx); ok {
 		claim.Status.Wait = o.Wait
 		claim.Status.Replaces = o.Replaces
@@ -52,6 +57,7 @@ func (s strategy) PrepareForCreate(ctx context.Context, obj runtime.Object) {
 		claim.Status.Hosts = o.Hosts
 		if key := access.CallerOf(ctx).Key; key != nil {
 			claim.Status.KeyUID = key.UID
+			claim.Status.KeyName = key.Name
 		}
 		for _, warning := range o.Warnings {
 			if warning != nil {
@@ -144,6 +150,9 @@ func keepForStatus(claim, before *sandbox.SandboxClaim) {
 	claim.Spec = before.Spec
 	claim.Status.QueuedAt = before.Status.QueuedAt
 	claim.Status.Replaces = before.Status.Replaces
+	claim.Status.CreatedBy = before.Status.CreatedBy
+	claim.Status.KeyName = before.Status.KeyName
+	claim.Status.Allocation = cmp.Or(claim.Status.Allocation, before.Status.Allocation)
 	if claim.Status.Variables == nil { // a client that does not know the field must not drop it
 		claim.Status.Variables = before.Status.Variables
 	}

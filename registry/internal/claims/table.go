@@ -39,6 +39,7 @@ var columns = []metav1.TableColumnDefinition{
 	{Name: "Settings", Type: "string", Description: "The image and the size that it has chosen instead of its class's, " +
 		"and no-network if it has given up the network."},
 	{Name: "Reuses", Type: "integer", Priority: 1, Description: "How many earlier claims have used its Sandbox."},
+	{Name: "Creator", Type: "string", Priority: 1, Description: "The user who created it."},
 }
 
 func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
@@ -52,6 +53,7 @@ func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Obj
 			warnings(claim), age,
 			printing.ClassName(claim.Spec.ClassRef), printing.Addresses(claim.Status.Addresses), idle, release(claim), disruption(claim),
 			cmp.Or(explain.CurrentSettings(Versioned(claim)), "<none>"), int64(claim.Status.Reuses),
+			cmp.Or(claim.Status.CreatedBy, "<unknown>"),
 		}
 	})
 }

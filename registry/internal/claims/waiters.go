@@ -11,6 +11,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/internal/tenantmetrics"
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims/claimmetrics"
 	"github.com/altairalabs/omnia-sandboxes/registry/watching"
@@ -39,6 +40,7 @@ type Waiter struct {
 	Wake  chan *sandbox.SandboxClaim // holds the latest state of the claim, or nil if it must be read
 	key   types.NamespacedName
 	limit *fairshare.Limit[string]
+	label string // of its namespace, in the metrics
 }
 
 // NewWaiters allows this many waiters at once, of which one namespace gets half at most. It wakes nobody until Run.
@@ -79,12 +81,14 @@ func (w *Waiters) join(key types.NamespacedName, limit *fairshare.Limit[string])
 		return nil
 	}
 	one := &Waiter{Wake: make(chan *sandbox.SandboxClaim, 1), key: key, limit: limit}
+	one.label = tenantmetrics.For(key.Namespace)
 	if w.waiting[key] == nil {
 		w.waiting[key] = map[*Waiter]struct{}{}
 	}
 	w.waiting[key][one] = struct{}{}
 	w.count++
 	claimmetrics.WaitingAcquires.Inc()
+	tenantmetrics.Waiters.WithLabelValues(one.label).Inc()
 	return one
 }
 
@@ -106,6 +110,7 @@ func (w *Waiters) Leave(one *Waiter) {
 	w.count--
 	one.limit.Return(one.key.Namespace)
 	claimmetrics.WaitingAcquires.Dec()
+	tenantmetrics.Waiters.WithLabelValues(one.label).Dec()
 	w.idle.Broadcast()
 }
 

@@ -3,6 +3,7 @@ package lookup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -15,6 +16,9 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/explain"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
 )
+
+// ErrNoClaim is part of the error of ClaimOrOnlyOfSession if there is no such claim.
+var ErrNoClaim = errors.New("no claim or session")
 
 // Claim reads the claim with this name.
 func Claim(ctx context.Context, c *cluster.Client, name string) (*v1alpha1.SandboxClaim, error) {
@@ -45,8 +49,8 @@ func ClaimOrOnlyOfSession(ctx context.Context, c *cluster.Client, name string) (
 	case err != nil:
 		return nil, err
 	case len(claims) == 0:
-		return nil, fmt.Errorf("namespace %s has no claim or session %s: kubectl sandbox ls -A lists all claims",
-			c.Namespace, name)
+		return nil, fmt.Errorf("namespace %s has %w %s: kubectl sandbox ls -A lists all claims",
+			c.Namespace, ErrNoClaim, name)
 	case len(claims) > 1:
 		return nil, fmt.Errorf("session %s has the claims %s: name one",
 			name, strings.Join(namesOfClaims(claims), ", "))

@@ -98,6 +98,7 @@ func (r *REST) Create(ctx context.Context, name string, obj runtime.Object, admi
 	if !dryrun.IsDryRun(options.DryRun) {
 		outcome := outcomeOf(ctx, answer, err)
 		claimmetrics.AcquireDuration.WithLabelValues(outcome).Observe(r.clock.Since(began).Seconds())
+		countRefusal(ctx, outcome)
 	}
 	if err != nil {
 		return nil, err
@@ -244,6 +245,7 @@ func (r *REST) servable(ctx context.Context, registry *omniav1alpha1.ToolRegistr
 // answerWith returns the answer for the claim that the call has found. A sandbox counts as Bound only once it has its variables.
 func (a *acquisition) answerWith(ctx context.Context, claim *sandbox.SandboxClaim) (sandbox.SandboxAcquireStatus, error) {
 	status := answer(claim, a.history.created == claim.UID)
+	nameCaller(ctx, &status)
 	if a.req.dryRun && a.history.want != nil {
 		status.Plan = (*sandbox.SandboxPlan)(lifecycle.PlanOf(a.history.want))
 	}

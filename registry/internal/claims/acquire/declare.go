@@ -13,6 +13,7 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
 	"github.com/altairalabs/omnia-sandboxes/pkg/delegation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
@@ -97,7 +98,8 @@ func (a *acquisition) withdrawMount(ctx context.Context, claim *sandbox.SandboxC
 	if err := a.workspaces.Directories.Revert(ctx, claim); err != nil {
 		return err
 	}
-	if err := a.claims.Delete(ctx, claim); err != nil && !apierrors.IsNotFound(err) {
+	cause := accounting.Because(accounting.Failed, "its mount was refused")
+	if err := a.claims.Delete(ctx, claim, cause); err != nil && !apierrors.IsNotFound(err) {
 		return err
 	}
 	if !facts.OtherMount {
@@ -123,7 +125,7 @@ func (a *acquisition) endReplaced(ctx context.Context, claim *sandbox.SandboxCla
 		if err != nil || !a.terms.mount.Replaces(claims.Versioned(earlier)) {
 			return err
 		}
-		return a.claims.Delete(ctx, earlier)
+		return a.claims.Delete(ctx, earlier, accounting.Because(accounting.Replaced, "claim %s replaces it", claim.Name))
 	})
 	if err != nil && !apierrors.IsNotFound(err) {
 		klog.FromContext(ctx).Error(err, "Deleting the claim of a replaced session", "claim", klog.KRef(claim.Namespace, name))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
@@ -36,7 +37,8 @@ func (a *acquisition) checkMember(ctx context.Context, fresh *sandbox.SandboxCla
 
 // withdrawMember deletes a member that has failed, so that its session can have a new group, and refuses the call.
 func (a *acquisition) withdrawMember(ctx context.Context, claim *sandbox.SandboxClaim) error {
-	if err := a.claims.Delete(ctx, claim); err != nil && !apierrors.IsNotFound(err) {
+	cause := accounting.Because(accounting.Failed, "it failed as the member of a group")
+	if err := a.claims.Delete(ctx, claim, cause); err != nil && !apierrors.IsNotFound(err) {
 		return err
 	}
 	ready := v1alpha1.ReadyCondition(claim.Status.Conditions)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
 	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/metrics"
@@ -245,7 +246,7 @@ func (a *acquisition) withdrawUnplaced(ctx context.Context, claim *sandbox.Sandb
 	if a.history.created != claim.UID {
 		return nil
 	}
-	err := a.claims.Delete(ctx, claim)
+	err := a.claims.Delete(ctx, claim, accounting.Because(accounting.Withdrawn, "its session has reached a limit"))
 	if apierrors.IsNotFound(err) {
 		return nil
 	}

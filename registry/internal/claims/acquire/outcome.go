@@ -6,8 +6,10 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apiserver/pkg/endpoints/request"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/internal/tenantmetrics"
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 )
 
@@ -37,4 +39,11 @@ func outcomeOf(ctx context.Context, answer *sandbox.SandboxAcquire, err error) s
 		return string(reason)
 	}
 	return outcomeError
+}
+
+// countRefusal counts an outcome for the request's namespace, if it is a refusal.
+func countRefusal(ctx context.Context, outcome string) {
+	if reason := metav1.StatusReason(outcome); refusals.Has(reason) || refusal.IsReason(reason) {
+		tenantmetrics.Refusals.WithLabelValues(tenantmetrics.For(request.NamespaceValue(ctx)), outcome).Inc()
+	}
 }

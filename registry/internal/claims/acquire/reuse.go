@@ -5,8 +5,11 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apiserver/pkg/endpoints/request"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
+	"github.com/altairalabs/omnia-sandboxes/internal/jsonlog"
 	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
@@ -30,6 +33,18 @@ func (a *acquisition) offerReuse(ctx context.Context, claim *sandbox.SandboxClai
 	if reusable := lifecycle.ReusableFor(versioned, a.terms.owner, a.clock.Now()); reusable > 0 {
 		answer.ReusableForSeconds = int32(reusable / time.Second)
 		answer.AnsweredAt = &metav1.MicroTime{Time: a.clock.Now()}
+	}
+}
+
+// nameCaller tells the gateway whose request it has forwarded.
+func nameCaller(ctx context.Context, answer *sandbox.SandboxAcquireStatus) {
+	user, known := request.UserFrom(ctx)
+	if !known || !access.IsByGateway(ctx) {
+		return
+	}
+	answer.Caller = jsonlog.Clip(user.GetName(), accounting.MaxName)
+	if key := access.CallerOf(ctx).Key; key != nil {
+		answer.CallerKey = key.Name
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
@@ -45,7 +46,8 @@ func (a *acquisition) fullRootRefusal() string {
 
 // withdrawImage deletes a claim whose image was not found, so that its handle is free for another, and refuses the call.
 func (a *acquisition) withdrawImage(ctx context.Context, claim *sandbox.SandboxClaim) error {
-	if err := a.claims.Delete(ctx, claim); err != nil && !apierrors.IsNotFound(err) {
+	ended := accounting.Because(accounting.Failed, "its image could not be pulled")
+	if err := a.claims.Delete(ctx, claim, ended); err != nil && !apierrors.IsNotFound(err) {
 		return err
 	}
 	settings, cause := a.terms.settings, v1alpha1.ReadyCondition(claim.Status.Conditions).Message

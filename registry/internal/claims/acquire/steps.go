@@ -13,6 +13,7 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/spans"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
@@ -171,7 +172,7 @@ func (a *acquisition) replace(ctx context.Context, claim *sandbox.SandboxClaim) 
 	if err := a.waiters.Backlog.Admit(claim.Namespace, a.req.key.runtime, a.terms.owner); err != nil {
 		return err
 	}
-	err := a.claims.Delete(ctx, claim)
+	err := a.claims.Delete(ctx, claim, accounting.Because(accounting.Replaced, "it had failed, and was acquired again"))
 	if err != nil && !apierrors.IsNotFound(err) { // if it is gone, another call replaces it too
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/metrics"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
@@ -98,7 +99,8 @@ func (a *acquisition) withdraw(ctx context.Context) {
 		!lifecycle.Withdrawable(claims.Versioned(claim)) {
 		return
 	}
-	switch err := a.claims.Delete(ctx, claim); {
+	err = a.claims.Delete(ctx, claim, accounting.Because(accounting.Withdrawn, "its caller hung up while it was queued"))
+	switch {
 	case err == nil:
 		metrics.Withdrawals.WithLabelValues(claimmetrics.CauseHungUp).Inc()
 	case !apierrors.IsNotFound(err) && !apierrors.IsConflict(err):

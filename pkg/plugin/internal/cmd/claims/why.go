@@ -3,10 +3,12 @@ package claims
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"sigs.k8s.io/yaml"
 
@@ -30,8 +32,12 @@ type whyOptions struct {
 func NewWhyCommand(f *cli.Factory) *cobra.Command {
 	o := &whyOptions{IOStreams: f.Streams}
 	cmd := &cobra.Command{
-		Use:               "why CLAIM|SESSION",
-		Short:             "Explain what a claim or an agent session waits for or why it failed, and what to do",
+		Use:   "why CLAIM|SESSION",
+		Short: "Explain what a claim or an agent session waits for, or why it failed or ended, and what to do",
+		Long: `Explain what a claim or an agent session waits for, or why it failed or ended, and what to do.
+
+Give the name of a claim or of an agent session, or the ID of a claim's session. A claim that has ended can also be
+named by its UID. It is explained from its Event, which Kubernetes usually keeps for an hour.`,
 		Args:              cli.Arguments(1, 1),
 		ValidArgsFunction: f.Complete(lookup.ClaimAndSessionNames),
 		RunE:              f.Connected(&o.cluster, o.run),
@@ -41,19 +47,50 @@ func NewWhyCommand(f *cli.Factory) *cobra.Command {
 }
 
 func (o *whyOptions) run(cmd *cobra.Command, args []string) error {
-	claim, session, err := lookup.ClaimOrSession(cmd.Context(), o.cluster, args[0])
+	explanation, err := o.find(cmd.Context(), args[0])
 	if err != nil {
 		return err
-	}
-	explanation, err := o.explanation(cmd.Context(), claim, session)
-	if err != nil {
-		fmt.Fprintln(o.ErrOut, "Warning: some facts are left out:", err)
 	}
 	text, err := render(explanation, o.format)
 	if err == nil {
 		fmt.Fprintln(o.Out, strings.TrimSpace(terminal.Escape(string(text))))
 	}
 	return err
+}
+
+// find explains what has this name. It turns to Events only if it is certain that no such object exists, because a new
+// claim can have the name and the session of one that has ended.
+func (o *whyOptions) find(ctx context.Context, name string) (explain.Explanation, error) {
+	claim, session, notFound := lookup.ClaimOrSession(ctx, o.cluster, name)
+	if notFound == nil {
+		return o.explain(ctx, claim, session), nil
+	}
+	if session == nil { // or the name can only be that of an agent session
+		claim, err := lookup.ClaimOrOnlyOfSession(ctx, o.cluster, name)
+		if err == nil {
+			return o.explain(ctx, claim, nil), nil
+		}
+		if !errors.Is(err, lookup.ErrNoClaim) {
+			return explain.Explanation{}, err
+		}
+	} else if !apierrors.IsNotFound(notFound) {
+		return explain.Explanation{}, notFound
+	}
+	explanation, found, err := facts.OfEnded(ctx, o.cluster, name)
+	if !found {
+		return explanation, errors.Join(notFound, err)
+	}
+	return explanation, nil
+}
+
+// explain is explanation, and warns about what it leaves out.
+func (o *whyOptions) explain(ctx context.Context, claim *v1alpha1.SandboxClaim,
+	session *v1alpha1.AgentSession) explain.Explanation {
+	explanation, err := o.explanation(ctx, claim, session)
+	if err != nil {
+		fmt.Fprintln(o.ErrOut, "Warning: some facts are left out:", err)
+	}
+	return explanation
 }
 
 // explanation explains the session if there is one, and else the claim. The error says which facts could not be read.
