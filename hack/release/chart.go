@@ -11,7 +11,7 @@ import (
 const chartName = "omnia-sandboxes"
 
 // optionalComponents are those that a value adds, and that no manifest of the release has.
-var optionalComponents = []string{"agent-sessions", "openshift", "servicemonitor", "alerts", "dashboard"}
+var optionalComponents = []string{"agent-sessions", "audit-log", "openshift", "servicemonitor", "alerts", "dashboard"}
 
 // chartSource repeats no object, so it cannot drift from the overlays. Its templates read the release's manifests and set the fields that have values.
 //

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"os"
 	"os/exec"
 	"strconv"
 	"strings"
@@ -328,4 +329,20 @@ func TestChart_SenselessValues_Refused(t *testing.T) {
 			assert.Contains(t, out, want, args)
 		}
 	}
+}
+
+func TestChart_Logs_AreTheComponentAndTheGatewaysFlag(t *testing.T) {
+	dist := packed(t, "")
+	overlay := t.TempDir()
+	require.NoError(t, os.CopyFS(overlay+"/audit-log", os.DirFS("../../manifests/components/audit-log")))
+	write(t, overlay+"/install.yaml", read(t, dist+"/install.yaml"))
+	write(t, overlay+"/kustomization.yaml", `{resources: [install.yaml], components: [audit-log], patches: [{
+		target: {kind: Deployment, name: sandbox-gateway},
+		patch: "- {op: add, path: /spec/template/spec/containers/0/args/-, value: --log-calls}"}]}`)
+	want, err := kustomize(overlay)
+	require.NoError(t, err)
+
+	got := render(t, dist, "--set monitoring.auditLog=true,monitoring.callLog=true")
+
+	assert.Equal(t, objects(t, string(want)), objects(t, got))
 }

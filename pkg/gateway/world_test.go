@@ -73,7 +73,7 @@ type world struct {
 	running, cancelled chan struct{} // of the tool hang
 }
 
-func newWorld(t *testing.T, serve func(*mcp.Server) http.Handler) *world {
+func newWorld(t *testing.T, serve func(*mcp.Server) http.Handler, changes ...func(*Config)) *world {
 	w := &world{
 		t: t, clock: clocktesting.NewFakeClock(time.Now()), refusals: map[string]*apierrors.StatusError{},
 		running: make(chan struct{}, 10), cancelled: make(chan struct{}, 10),
@@ -89,7 +89,11 @@ func newWorld(t *testing.T, serve func(*mcp.Server) http.Handler) *world {
 	w.pod = w.sandbox.Listener.Addr().String()
 	api := httptest.NewServer(w)
 	w.api = &rest.Config{Host: api.URL, QPS: -1, WrapTransport: PassCallerToken}
-	w.Gateway = New(Config{API: sandboxv1alpha1.NewForConfigOrDie(w.api), Reach: Directly(&net.Dialer{}), Wait: DefaultWait, Clock: skipsPauses{w.clock}})
+	config := Config{API: sandboxv1alpha1.NewForConfigOrDie(w.api), Reach: Directly(&net.Dialer{}), Wait: DefaultWait, Clock: skipsPauses{w.clock}}
+	for _, change := range changes {
+		change(&config)
+	}
+	w.Gateway = New(config)
 	front := httptest.NewServer(w.Handler(func(_ context.Context, token string) (string, error) {
 		switch {
 		case strings.HasPrefix(token, goodToken):

@@ -131,6 +131,11 @@ monitoring:
   labels: {}
   # The ServiceAccount of Prometheus, as `NAMESPACE/NAME`. It is granted access to the server's metrics.
   serviceAccount: ""
+  # Have the gateway [log each command, code and file operation](../operate/monitoring.md#who-ran-what) with its caller.
+  # A command line can contain a secret.
+  callLog: false
+  # Have the server write its own [audit log](../operate/monitoring.md#logs-and-audit), which names the gateway's callers.
+  auditLog: false
 
 # Additional flags for the server, such as `--max-waiters=300`.
 extraArgs: []

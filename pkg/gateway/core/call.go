@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/internal/calllog"
 )
 
 // progressInterval is how often Call.Waiting hears what a sandbox waits for.
@@ -42,6 +44,8 @@ type Call struct {
 	// Waiting may be nil. Otherwise it hears what the sandbox waits for.
 	Waiting func(v1alpha1.SandboxAcquireStatus)
 	Loss    Loss
+	// Entry is what Record completes and writes to Config.CallLog. It is nil for a call that is not logged.
+	Entry *calllog.Entry
 
 	began time.Time
 	key   answerKey
@@ -157,4 +161,28 @@ func (c *Call) Record(ctx context.Context, method, tool string, err error) {
 	klog.FromContext(ctx).V(2).Info("Call has ended", "agentRuntime", klog.KRef(c.Route.Namespace, c.Route.Runtime),
 		"session", c.Route.Session, "handle", c.Route.Handle(), "method", method, "tool", tool,
 		"reason", reason, "took", took)
+	if c.Entry == nil {
+		return
+	}
+	if err == nil {
+		reason = ""
+	}
+	c.identify(c.Entry, took)
+	c.Entry.Complete(string(reason))
+	c.calls.Write(c.Entry)
+}
+
+// identify adds to an entry who has called which sandbox, and when. Only the API server can say who that is, because
+// the gateway cannot read a key or a sandbox's token.
+func (c *Call) identify(e *calllog.Entry, took time.Duration) {
+	e.Time = c.began.UTC()
+	e.Milliseconds = float64(took.Microseconds()) / 1000
+	e.Caller = c.status.Caller
+	e.Key = c.status.CallerKey
+	e.Namespace = c.Route.Namespace
+	e.Runtime = c.Route.Runtime
+	e.Session = c.Route.Session
+	e.Handle = c.Route.Handle()
+	e.Claim = cmp.Or(c.status.ClaimName, c.Route.grant.Claim)
+	e.UID = cmp.Or(c.status.ClaimUID, c.Route.grant.UID)
 }

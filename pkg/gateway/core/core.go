@@ -10,6 +10,7 @@ package core
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"time"
 
@@ -20,6 +21,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/jsonlog"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
@@ -41,6 +43,8 @@ type Config struct {
 	// OwnSeal is set if API has a person's rights, and passes on no caller's token. The gateway then issues and
 	// verifies the tokens of sandboxes itself, and Authenticate verifies keys.
 	OwnSeal *keys.Seal
+	// CallLog gets a line of JSON for each command, code and file operation. It may be nil.
+	CallLog io.Writer
 }
 
 // Gateway is the state that all adapters share.
@@ -49,6 +53,7 @@ type Gateway struct {
 	answers    *answers
 	transports *transports
 	holds      holds
+	calls      *jsonlog.Log
 	verified   *cache.LRUExpireCache // of a credential's hash to its caller
 	// serving ends when Drain is called.
 	serving context.Context
@@ -64,6 +69,7 @@ func New(config Config) *Gateway {
 		drain:      drain,
 		answers:    newAnswers(config.API, config.Clock),
 		transports: newTransports(),
+		calls:      jsonlog.New(config.CallLog),
 		verified:   cache.NewLRUExpireCacheWithClock(maxVerified, config.Clock),
 	}
 }

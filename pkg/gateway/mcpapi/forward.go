@@ -18,6 +18,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/internal/calllog"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/upstream"
 )
 
@@ -54,6 +55,9 @@ func (c *call) callTool(ctx context.Context, asked *mcp.CallToolRequest) (mcp.Re
 	params := map[string]any{"name": asked.Params.Name}
 	if asked.Params.Arguments != nil {
 		params["arguments"] = asked.Params.Arguments
+	}
+	if c.CallLog != nil {
+		c.Entry = calllog.OfTool(asked.Params.Name, asked.Params.Arguments)
 	}
 	c.progress = progressOf(ctx, asked.Session, asked.Params.GetProgressToken())
 	answer, err := c.forward(ctx, upstream.Call{Method: "tools/call", Params: params, Meta: asked.Params.Meta})
@@ -103,6 +107,10 @@ func (c *call) forward(ofSDK context.Context, asked upstream.Call) (result *sand
 		}
 		return err
 	})
+	if c.Entry != nil && err == nil {
+		answered := cmp.Or(result, &sandboxResult{IsError: true})
+		c.Entry.NoteToolResult(answered.IsError, answered.StructuredContent)
+	}
 	tool, _ := asked.Params["name"].(string)
 	c.Record(ctx, asked.Method, tool, err)
 	if own != nil { // With its data it could pass for a refusal.

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"os"
 	"sync/atomic"
 	"time"
 
@@ -61,6 +62,7 @@ type Options struct {
 	Wait                                            time.Duration
 	MaxCalls                                        int
 	Previews                                        preview.Domain
+	LogCalls                                        bool
 }
 
 // AddFlags also sets the defaults.
@@ -76,6 +78,8 @@ func (o *Options) AddFlags(flags *flag.FlagSet) {
 		"maximum number of calls in flight, and of open streams; the callers of one namespace get at most half")
 	flags.Var(&o.Previews, "preview-domain",
 		"the `domain` under which previews are served; prefix it with http:// if browsers reach it without TLS; by default previews are off")
+	flags.BoolVar(&o.LogCalls, "log-calls", false,
+		"write a line of JSON to standard output for each command, code and file operation; command lines can contain secrets")
 }
 
 func (o *Options) validate() error {
@@ -110,7 +114,14 @@ func (o *Options) Run(ctx context.Context) error {
 		return err
 	}
 	dialer := sandboxDialer(silenceLimit)
-	g := gateway.New(gateway.Config{API: api, Reach: gateway.Directly(dialer), Wait: o.Wait, Clock: clock.RealClock{}, Previews: o.Previews, Dialer: dialer})
+	settings := gateway.Config{
+		API: api, Reach: gateway.Directly(dialer), Dialer: dialer,
+		Wait: o.Wait, Clock: clock.RealClock{}, Previews: o.Previews,
+	}
+	if o.LogCalls {
+		settings.CallLog = os.Stdout
+	}
+	g := gateway.New(settings)
 	defer g.Close()
 
 	running, ctx := errgroup.WithContext(ctx)

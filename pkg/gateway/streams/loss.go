@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/internal/calllog"
 )
 
 // A tool server that has been restarted does not know what the earlier one had, and one that dies cannot say why. So
@@ -128,16 +129,36 @@ type streamEnd struct {
 	header []byte // of a Connect message, as far as it has come
 	left   int64  // of a Connect message's content
 	inLine bool   // of code
+
+	// onMessage gets the beginning of each message, once that has ended. It may be nil.
+	onMessage func(head []byte)
+	head      []byte
+}
+
+// pass notes a part of a message's content.
+func (s *streamEnd) pass(part []byte, last bool) {
+	if s.onMessage == nil {
+		return
+	}
+	s.head = append(s.head, part[:min(len(part), calllog.HeadBytes-len(s.head))]...)
+	if last {
+		s.onMessage(s.head)
+		s.head = s.head[:0]
+	}
 }
 
 func (s *streamEnd) follow(data []byte) {
-	if s.kind == codeStream && len(data) > 0 {
-		s.inLine = data[len(data)-1] != '\n'
+	if s.kind == codeStream {
+		for line := range bytes.Lines(data) {
+			s.inLine = line[len(line)-1] != '\n'
+			s.pass(line, !s.inLine)
+		}
 	}
 	for s.kind == connectStream && len(data) > 0 {
 		if s.left > 0 {
 			n := min(s.left, int64(len(data)))
 			s.left -= n
+			s.pass(data[:n], s.left == 0)
 			data = data[n:]
 			continue
 		}

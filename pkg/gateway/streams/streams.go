@@ -1,5 +1,5 @@
 // Package streams passes requests on to the HTTP front of a sandbox's tool server, and through its tunnel to previews.
-// It copies bytes, and reads only as much of them as the notice of a loss needs.
+// It copies bytes, and reads only as much of them as the notice of a loss and the log of calls need.
 package streams
 
 import (
@@ -59,13 +59,17 @@ type Handler struct {
 	*core.Gateway
 	// callers verifies tokens, and visits looks up public previews.
 	callers, visits *edge.Reviews
-	open            *fairshare.Limit[string]
+	// open counts streams, and held the memory of the log of calls.
+	open, held *fairshare.Limit[string]
 }
 
 // New returns a Handler for maxOpen requests at once. One caller gets half of them at most.
 func New(g *core.Gateway, callers *edge.Reviews, maxOpen int) *Handler {
 	visits := edge.NewReviews(g.VerifyPublic, maxOpen)
-	return &Handler{Gateway: g, callers: callers, visits: visits, open: fairshare.New[string](maxOpen)}
+	return &Handler{
+		Gateway: g, callers: callers, visits: visits,
+		open: fairshare.New[string](maxOpen), held: fairshare.New[string](maxHeldPieces),
+	}
 }
 
 // Register adds the routes of streams to a mux. Previews have hosts of their own: see ServePreview.
@@ -129,23 +133,40 @@ func (h *Handler) serveStream(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer s.done()
-	c := h.NewCall(core.RouteOfGrant(grant))
-	answer, err := send(s, c, r)
-	if err != nil {
+	return h.forward(w, r, s, h.NewCall(core.RouteOfGrant(grant)))
+}
+
+// forward sends an admitted request to its sandbox, and copies the answer.
+func (h *Handler) forward(w http.ResponseWriter, r *http.Request, s *stream, c *core.Call) error {
+	entry, described, err := h.describe(r, s.caller)
+	c.Entry = entry
+	record := func(err error) {
+		described()
 		c.Record(r.Context(), "stream", r.URL.Path, err)
+	}
+	var answer *http.Response
+	if err == nil {
+		answer, err = send(s, c, r)
+	}
+	if err != nil {
+		record(err)
 		return err
 	}
 	defer func() { _ = answer.Body.Close() }()
 	reportLoss(s.ctx, c, r, answer)
 	end := &streamEnd{kind: answer.Header.Get("Content-Type")}
+	if entry != nil {
+		entry.NoteStatus(answer.StatusCode)
+		end.onMessage = entry.NoteMessage
+	}
 	if err = copyAnswer(w, answer, end); err == nil {
-		c.Record(r.Context(), "stream", r.URL.Path, nil)
+		record(nil)
 		if answer.StatusCode >= http.StatusBadRequest && http.NewResponseController(w).Flush() == nil {
 			s.drainChunks(r)
 		}
 		return nil
 	}
-	c.Record(r.Context(), "stream", r.URL.Path, core.Refuse(core.ReasonInterrupted, "%v", err))
+	record(core.Refuse(core.ReasonInterrupted, "%v", err))
 	if core.IsBroken(err) && end.isOpen() {
 		if notice := explainBreak(s.ctx, c); notice != "" {
 			_, _ = pacedWriter{w}.Write(end.failure(notice)) // the caller has gone
@@ -153,7 +174,7 @@ func (h *Handler) serveStream(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	// Also where no message can follow, because E2B's SDKs then ask /health what has happened.
-	stopped := r.Header.Get(e2bSandboxHeader) != "" && c.HasStopped(core.WithToken(r.Context(), token))
+	stopped := r.Header.Get(e2bSandboxHeader) != "" && c.HasStopped(core.WithToken(r.Context(), s.credential))
 	if stopped && end.kind == connectStream && end.isOpen() {
 		_, _ = pacedWriter{w}.Write(errorFrame("unavailable", stoppedMessage)) // the caller has gone
 		return nil
@@ -187,6 +208,8 @@ func send(s *stream, c *core.Call, r *http.Request) (*http.Response, error) {
 // stream is a request that has been admitted.
 type stream struct {
 	ctx context.Context
+	// caller is the name under which it shares the limits.
+	caller, credential string
 	// cut ends ctx, and interrupts the reading of the request's body, for which a transport would otherwise wait.
 	cut func()
 	// done also stops counting the stream. The handler calls it before it returns.
@@ -212,7 +235,8 @@ func (h *Handler) admitStream(w http.ResponseWriter, r *http.Request, by *edge.R
 	}
 	ctx, cancel := context.WithCancel(core.WithToken(r.Context(), credential))
 	cut := func() { cancel(); bodyDone() }
-	return &stream{ctx: ctx, cut: cut, done: func() { cut(); h.open.Return(caller) }}, nil
+	done := func() { cut(); h.open.Return(caller) }
+	return &stream{ctx: ctx, caller: caller, credential: credential, cut: cut, done: done}, nil
 }
 
 func requestToFront(r *http.Request, route core.Route) *http.Request {

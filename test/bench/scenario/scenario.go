@@ -59,6 +59,8 @@ func All() []Scenario {
 			play: whenInstalled(part{play: installed.coldStarts}, part{[]string{fmt.Sprint("--pool=", poolSize)}, installed.warmStarts})},
 		{ID: "further", About: "further commands through the gateway, of one conversation and of 200, on the default installation", own: true, realNode: true,
 			full: true, play: whenInstalled(part{[]string{"--gateway-only"}, installed.furtherCommands})},
+		{ID: "calllog", About: "a command through a gateway with the log of calls, beside one without", own: true,
+			realNode: true, full: true, play: whenInstalled(part{play: installed.callLog})},
 		{ID: "tasks", About: "300 short tasks in new and reused pods, beside plain pods and agent-sandbox", own: true,
 			realNode: true, full: true, play: whenInstalled(part{[]string{"--gateway-only"}, installed.tasks})},
 		{ID: "images", About: "short tasks in reused pods that change their image, beside one image and a cold start",

@@ -82,6 +82,9 @@ func startSystem(ctx context.Context, installed programs) (*system, error) {
 	klog.SetLogger(textlogger.NewLogger(textlogger.NewConfig(textlogger.Output(output))))
 	log.SetOutput(output)
 	os.Stderr = output // for etcd; a panic still goes to the real stderr
+	// The server and the gateway take the file for their JSON logs when they start.
+	defer func(stdout *os.File) { os.Stdout = stdout }(os.Stdout)
+	os.Stdout = output
 
 	s := &system{programs: installed, api: kubeapi.New(serverAddress), kubeconfig: filepath.Join(tempDir, "admin")}
 	host := httptest.NewUnstartedServer(s.api)
@@ -182,7 +185,7 @@ func runGateway(ctx context.Context, kubeconfig string) error {
 	options.AddFlags(flags)
 	err := flags.Parse([]string{
 		"--kubeconfig=" + kubeconfig, "--addr=" + gatewayAddress, "--status-addr=127.0.0.1:8081", previewsFlag(),
-		"--wait=" + Patience.String(),
+		"--wait=" + Patience.String(), "--log-calls",
 	})
 	if err != nil {
 		return err

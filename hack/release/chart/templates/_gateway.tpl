@@ -14,6 +14,9 @@
   {{- with (.values.gateway.previews).domain }}
     {{- $args = append $args (printf "--preview-domain=%s" .) }}
   {{- end }}
+  {{- if (.values.monitoring).callLog }}
+    {{- $args = append $args "--log-calls" }}
+  {{- end }}
   {{- $_ = set $gateway "args" (concat $args .values.gateway.extraArgs) }}
 {{- end }}
 

@@ -51,6 +51,11 @@
   {{- with (.values.gateway.previews).domain }}
     {{- $args = append $args (printf "--preview-domain=%s" .) }}
   {{- end }}
+  {{- if (.values.monitoring).auditLog }}
+    {{- $args = concat $args (list "--audit-policy-file=/audit/policy.yaml" "--audit-log-path=-") }}
+    {{- $_ = set $server "volumeMounts" (append $server.volumeMounts (dict "name" "audit" "mountPath" "/audit" "readOnly" true)) }}
+    {{- $_ = set $pod "volumes" (append $pod.volumes (dict "name" "audit" "configMap" (dict "name" "sandbox-apiserver-audit"))) }}
+  {{- end }}
   {{- $_ = set $server "args" (concat $args .values.extraArgs) }}
   {{- $_ = set (first $server.ports) "containerPort" $port }}
   {{- if lt $port 1024 }}

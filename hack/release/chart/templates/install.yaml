@@ -49,6 +49,10 @@
 ---
 {{ .Files.Get "agent-sessions.yaml" }}
 {{- end }}
+{{- if (.Values.monitoring).auditLog }}
+---
+{{ .Files.Get "audit-log.yaml" }}
+{{- end }}
 {{- if .Values.openShift }}
 ---
 {{ .Files.Get "openshift.yaml" }}
