@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -21,7 +22,7 @@ const (
 	listed  = "listed"
 )
 
-// members are the instances of the group. The gateway's MCP route reaches the first.
+// members are the instances of the group.
 var members = []string{"default", "db"}
 
 func toolClass(name string) *framework.ClassWrapper {
@@ -56,7 +57,9 @@ func (w *world) endAndAwaitCleaning(claim *v1alpha1.SandboxClaim) {
 	sandboxes := w.Sandbox.SandboxV1alpha1().Sandboxes(w.namespace)
 	framework.Eventually(t, timeout, "the pod is clean", func(ctx context.Context) (*v1alpha1.Sandbox, error) {
 		return sandboxes.Get(ctx, claim.Status.SandboxName, metav1.GetOptions{})
-	}, func(s *v1alpha1.Sandbox) bool { return s.Spec.ClaimRef == nil && s.Status.Phase == v1alpha1.SandboxReady })
+	}, func(s *v1alpha1.Sandbox) bool {
+		return s.Spec.ClaimRef == nil && s.Status.Phase == v1alpha1.SandboxReady
+	})
 }
 
 func (r restored) usesReusedPod() {
@@ -90,16 +93,17 @@ func (w *world) createGroup() {
 
 func (r restored) usesGroup() {
 	t := r.t
-	var last *v1alpha1.SandboxClaim
+	var pods []*corev1.Pod
 	for _, member := range members {
 		old := storedClaim(t, r.fixture, grouped, grouped+"/"+member)
-		last = r.claim(old.Name, disruptedAfter(r.since))
-		assert.Equal(t, old.Status.GroupUID, last.Status.GroupUID)
+		claim := r.claim(old.Name, disruptedAfter(r.since))
+		assert.Equal(t, old.Status.GroupUID, claim.Status.GroupUID)
+		pods = append(pods, r.PodOf(t, r.namespace, claim.UID))
 	}
-	address := r.PodOf(t, r.namespace, last.UID).Status.PodIP
-	framework.Eventually(t, timeout, "the alias names the peer's new pod", func(context.Context) (string, error) {
-		return r.runIn(r.Credentials.Key, grouped, "grep db.example.com /etc/hosts || true"), nil
-	}, func(line string) bool { return strings.Contains(line, address) })
+	// This test's gateway runs on the node, whose calls a sandbox with full root refuses.
+	framework.Eventually(t, timeout, "the alias names the peer's new pod", func(ctx context.Context) (string, error) {
+		return r.Shell(ctx, pods[0], "/", "grep db.example.com /etc/hosts")
+	}, func(line string) bool { return strings.Contains(line, pods[1].Status.PodIP) })
 }
 
 // createListOfHosts leaves a claim that has replaced its first list.
