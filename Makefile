@@ -205,6 +205,7 @@ test-harbor: ## Run Harbor's trials on sandboxes, and follow the page "Run evalu
 test-scores: ## Run tasks in both harnesses whose scores depend on a difference from Docker
 test-oracles: ## Compare builds with buildah, and the reading of real evaluations with Docker Compose
 test-approval: ## Test proposals, merges, push and pull in real pods, and try to get around an approval
+test-accounting: ## Follow the page on monitoring: who ran what, what each team used, and why sandboxes ended
 test-manual: ## Follow the pages of the manual
 test-release: ## Install, use, upgrade and remove a release, by install.yaml and by the chart
 test-quickstart: ## Run make install without privileges, through the cluster's registry, and follow the quickstart
@@ -288,7 +289,7 @@ verify: verify-format verify-tidy verify-generated verify-docs verify-lint verif
 
 .PHONY: verify-format
 verify-format:
-	@out=$$(gofmt -l apis cmd hack internal pkg registry test); test -z "$$out" || { echo "not formatted (run gofmt -w):"; echo "$$out"; exit 1; }
+	@out=$$(gofmt -l apis cmd examples hack internal pkg registry test); test -z "$$out" || { echo "not formatted (run gofmt -w):"; echo "$$out"; exit 1; }
 
 .PHONY: verify-tidy
 verify-tidy:

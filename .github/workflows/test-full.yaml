@@ -50,6 +50,7 @@ jobs:
           - test-isolation
           - test-approval
           - test-manual
+          - test-accounting
           - test-nodes
           - test-oldest-kubernetes
           - test-quickstart

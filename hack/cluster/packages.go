@@ -32,6 +32,7 @@ var debianPackages = map[string]string{
 	"strace": "/usr/*bin/strace",
 	// For the tests that follow the manual.
 	"zsh": "/usr/bin/zsh",
+	"jq":  "/usr/bin/jq",
 	// For the image in which examples/agent runs.
 	"curl": "/usr/bin/curl",
 }

@@ -68,6 +68,14 @@ func TestPages_ShowTheExampleThatTheQuickstartRuns(t *testing.T) {
 	}
 }
 
+func TestPages_ShowTheGoExampleThatTheyRun(t *testing.T) {
+	example, err := fs.ReadFile(repository, "examples/clientset/main.go")
+	require.NoError(t, err)
+	for name, page := range pages(t, "docs/use/kubernetes-api.md") {
+		assert.Contains(t, page, string(example), name)
+	}
+}
+
 func TestBrokenLinks(t *testing.T) {
 	const page = "# Here\n[a](#here) [b](../b.md#use-release) [c](https://example.com/#x) [d](..) [e](b.md) [f](#use-release) [g](../b.md#here)"
 	tree := fstest.MapFS{"docs/a.md": {Data: []byte(page)}, "b.md": {Data: []byte("## Use, `release`\n")}}

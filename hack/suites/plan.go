@@ -58,6 +58,7 @@ const partBudget = 15 * time.Minute
 var parts = []stage{
 	{
 		onMachine("e2e-sandboxes", "test-coding-agent", "test-manual", "test-release", "test-install",
+			"test-accounting",
 			"test-upgrade-format-3", "test-upgrade-format-2", "test-upgrade-format-1", "test-browser", "test-gvisor",
 			"test-e2b-python", "test-webapps", "test-full-root", "test-inspect", "test-inspect-batch", "test-harbor",
 			"test-snapshots", "test-templates", "test-approval", "test-snapshot-store", "test-upgrade-format-4",

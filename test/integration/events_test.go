@@ -87,6 +87,7 @@ func TestEvents_OfClaimsAndTheirRuntime_OnceEach(t *testing.T) {
 	s.history.First(t, framework.BoundTimeout, claims[1], "is Bound", framework.Bound)
 	want = append(want,
 		"SandboxClaim/"+claims[0]+" Normal Released: ",
+		"SandboxClaim/"+claims[0]+" Normal Ended: ",
 		"AgentRuntime/small Normal Released: claim "+claims[0],
 	)
 	s.eventually(want...)

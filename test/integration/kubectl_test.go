@@ -26,7 +26,7 @@ func TestKubectl_Columns(t *testing.T) {
 	require.Len(t, lines, 2)
 	assert.Equal(t, []string{"NAME", "RUNTIME", "SESSION", "HANDLE", "PHASE", "REASON", "WARNINGS", "AGE", "CLASS",
 		"ADDRESSES", "IDLE", "RELEASE", "DISRUPTION",
-		"SETTINGS", "REUSES"},
+		"SETTINGS", "REUSES", "CREATOR"},
 		strings.Fields(lines[0]))
 	for _, want := range []string{claim.Name, runtimeName, "session-7", handle, "Bound", v1alpha1.ReasonSandboxReady, "csbc/" + w.class, "mcp=" + claim.Status.Addresses["mcp"]} {
 		assert.Contains(t, lines[1], want)

@@ -110,7 +110,7 @@ func TestStatusGivenAtCreate_IsCleared(t *testing.T) {
 	long := metav1.NewMicroTime(metav1.Now().AddDate(-1, 0, 0))
 	forged.Status = v1alpha1.SandboxClaimStatus{
 		ObservedGeneration: 7, Phase: v1alpha1.PhaseBound, Addresses: map[string]string{"mcp": "192.0.2.1:1"}, SandboxName: "kube-dns",
-		QueuedAt: &long, BoundAt: &long, LastUsedAt: &long, Replaces: "x",
+		QueuedAt: &long, BoundAt: &long, LastUsedAt: &long, Replaces: "x", CreatedBy: "somebody else",
 		Wait: &v1alpha1.WaitLease{RenewTime: long, DurationSeconds: 1}, Conditions: []metav1.Condition{provenance(metav1.ConditionTrue)},
 	}
 	for _, verb := range creating {
@@ -120,7 +120,7 @@ func TestStatusGivenAtCreate_IsCleared(t *testing.T) {
 			require.NotNil(t, got.Status.QueuedAt)
 			assert.True(t, got.Status.QueuedAt.After(long.Time), "its place in the queue is not its writer's to choose")
 			got.Status.QueuedAt = nil
-			assert.Equal(t, v1alpha1.SandboxClaimStatus{}, got.Status)
+			assert.Equal(t, v1alpha1.SandboxClaimStatus{CreatedBy: "admin"}, got.Status)
 		})
 	}
 }

@@ -27,6 +27,16 @@ func TestManual_OnARelease(t *testing.T) {
 			pages.Follows(p.In(t), "use/review.md", inCheckout,
 				"PROPOSAL", fmt.Sprintf(printed, "metadata.name"), "DIGEST", fmt.Sprintf(printed, "digest"))
 		})
+		t.Run("kubernetes-api.md", func(t *testing.T) {
+			t.Parallel()
+			pages.Follows(p.In(t), "use/kubernetes-api.md", "", "go run ./", `go -C "$ROOT" run ./`)
+		})
+		t.Run("README.md", func(t *testing.T) {
+			t.Parallel()
+			p := p.In(t).Inits()
+			pages.Follows(p, "../README.md", "kubectl config set-context --current --namespace=$NS",
+				"namespaces/default/", "namespaces/"+p.NS+"/")
+		})
 		for _, page := range []string{"workspaces.md", "agent-sessions.md", "snapshots.md"} {
 			t.Run(page, func(t *testing.T) {
 				t.Parallel()

@@ -84,7 +84,7 @@ func confinesThePlugin(e actor.Evaluator) {
 	assert.Contains(e.T, e.Does(protected), v1alpha1.AnnotationDoNotDisrupt)
 
 	second := next(e)
-	assert.Regexp(e.T, `(?s)REUSES\n.* 1$`, e.Prints("kubectl sandbox ls -n $NS -o wide"))
+	assert.Regexp(e.T, `(?s)REUSES +CREATOR\n.* 1 +\S+$`, e.Prints("kubectl sandbox ls -n $NS -o wide"))
 	assert.Regexp(e.T, "Reuse: +use 2 of at most 100", e.Prints("kubectl sandbox why -n $NS $1", second))
 	assert.NotContains(e.T, e.Sees("serving", "kubectl sandbox logs -n $NS $1", second), "secret")
 	assert.Contains(e.T, e.Fails("kubectl sandbox logs -n $NS $1 --previous", second), "has not restarted")

@@ -46,20 +46,24 @@ func acquires(p actor.Person, session, instance, settings string) string {
 
 const awaitClaims = "kubectl wait -n $NS sbclaim --all --for=condition=Ready --timeout=3m"
 
-// leavesReusedPod leaves the second claim of a pod. check uses that claim, and hands its pod to a third.
+// leavesReusedPod leaves the second claim of a pod. check uses and ends that claim. Its pod has another release's tool
+// server, so it is not handed over again, but the next pod is.
 func leavesReusedPod(p actor.Person) (check func()) {
 	p.Does("kubectl sandbox init -n $NS --reuse --image $1 --apply", framework.BusyboxImage)
-	handsOver := func(session, reuses string) {
-		p.Does("kubectl delete sbclaim -n $NS --all")
-		p.Sees("Ready "+reuses, "kubectl get sbx -n $NS -o 'jsonpath={..status.phase} {..spec.reuses}'")
-		assert.Contains(p.T, p.WithToken().RunsInSession(session, "ls file; echo "+session+" >file"), "No such file")
-		assert.Equal(p.T, reuses, p.Does("kubectl get sbclaim -n $NS -o jsonpath={..status.reuses}"))
+	const endClaims = "kubectl delete sbclaim -n $NS --all"
+	reusesPod := func() {
+		assert.Contains(p.T, p.WithToken().RunsInSession("first", "ls file; echo first >file"), "No such file")
+		p.Does(endClaims)
+		p.Sees("Ready 1", "kubectl get sbx -n $NS -o 'jsonpath={..status.phase} {..spec.reuses}'")
+		assert.Contains(p.T, p.WithToken().RunsInSession("second", "ls file; echo second >file"), "No such file")
+		assert.Equal(p.T, "1", p.Does("kubectl get sbclaim -n $NS -o jsonpath={..status.reuses}"))
 	}
-	p.WithToken().RunsInSession("first", "echo first >file")
-	handsOver("second", "1")
+	reusesPod()
 	return func() {
 		assert.Contains(p.T, p.WithToken().RunsInSession("second", "cat file"), `"stdout":"second\n"`)
-		handsOver("third", "2")
+		p.Does(endClaims)
+		p.Sees("No resources found", "kubectl get sbx -n $NS")
+		reusesPod()
 	}
 }
 

@@ -64,6 +64,7 @@ func Follows(p actor.Person, page, prepare string, replacements ...string) {
 		p.T.Fatalf("%s: %v, in:\n%s\nThe output was:\n%s", page, err, steps[min(len(outputs), len(steps))-1].commands, out)
 	}
 	for i, s := range steps {
+		p.T.Logf("%s%s", s.commands, outputs[i])
 		assert.Regexp(p.T, patternOf(s.shows), outputs[i], "%s:\n%s", page, s.commands)
 	}
 }

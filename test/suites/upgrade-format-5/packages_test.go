@@ -1,0 +1,30 @@
+package upgradeformat5
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/version"
+	"github.com/altairalabs/omnia-sandboxes/test/suites/internal/upgrade"
+)
+
+// The URL stays the same while its branch moves, so only the version can tell pip that there is something new.
+func TestPackages_InstalledFromGit_AreUpgraded(t *testing.T) {
+	p := upgrade.WithEarlier(t, format5)
+	p.Does(`git clone -q --bare "$ROOT" remote.git; git -C remote.git symbolic-ref HEAD refs/heads/moving
+		python3 -m venv venv; echo '{}' >package.json`)
+	installs := func(commit string) string {
+		p.Does(`git -C remote.git update-ref refs/heads/moving $(git -C "$ROOT" rev-parse $1)
+			export PIP_DISABLE_PIP_VERSION_CHECK=1
+			venv/bin/pip install --quiet --upgrade "git+file://$PWD/remote.git#subdirectory=clients/python"
+			npm install --no-audit --no-fund --no-update-notifier "git+file://$PWD/remote.git"`, commit)
+		return p.Prints(`venv/bin/python -c 'import omnia_sandboxes; print(omnia_sandboxes.__version__)'
+			node -p 'require("omnia-sandboxes/package.json").version'`)
+	}
+	current := strings.TrimPrefix(version.Version, "v")
+
+	assert.Equal(t, "0.0.0\n0.0.0", installs(format5))
+	assert.Equal(t, current+"\n"+current, installs("HEAD"))
+}
