@@ -77,6 +77,11 @@ const maxViolationsLength = 32 << 10
 
 // SetCondition sets one of the session's conditions.
 func SetCondition(s *v1alpha1.AgentSession, kind string, holds bool, reason, message string, now time.Time) {
+	apimeta.SetStatusCondition(&s.Status.Conditions, newCondition(s, kind, holds, reason, message, now))
+}
+
+func newCondition(s *v1alpha1.AgentSession, kind string, holds bool, reason, message string,
+	now time.Time) metav1.Condition {
 	longest := maxMessageLength
 	if kind == v1alpha1.ConditionSovereigntyViolation { // it names each violation
 		longest = maxViolationsLength
@@ -86,7 +91,7 @@ func SetCondition(s *v1alpha1.AgentSession, kind string, holds bool, reason, mes
 	if holds {
 		condition.Status = metav1.ConditionTrue
 	}
-	apimeta.SetStatusCondition(&s.Status.Conditions, condition)
+	return condition
 }
 
 // SetStatus sets the session's status to a verdict, with the times that follow from it.
@@ -125,14 +130,8 @@ func setReady(s *v1alpha1.AgentSession, v Verdict, now time.Time) {
 	if s.Ended() {
 		atRest = s.Status.Outcome.Result == v1alpha1.ResultSucceeded
 	}
-	ready := metav1.Condition{
-		Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse, Reason: v.Reason,
-		Message:            lifecycle.Clip(v.Message, maxMessageLength),
-		ObservedGeneration: s.Generation, LastTransitionTime: metav1.Time{Time: now},
-	}
-	if v.Reason == v1alpha1.ReasonRunning || atRest && kstatus.ReadyAtRest(s) {
-		ready.Status = metav1.ConditionTrue
-	}
+	holds := v.Reason == v1alpha1.ReasonRunning || atRest && kstatus.ReadyAtRest(s)
+	ready := newCondition(s, v1alpha1.ConditionReady, holds, v.Reason, v.Message, now)
 	kstatus.SetReady(&s.Status.Conditions, ready, atRest || s.Ended())
 }
 
