@@ -89,7 +89,10 @@ func newWorld(t *testing.T, serve func(*mcp.Server) http.Handler, changes ...fun
 	w.pod = w.sandbox.Listener.Addr().String()
 	api := httptest.NewServer(w)
 	w.api = &rest.Config{Host: api.URL, QPS: -1, WrapTransport: PassCallerToken}
-	config := Config{API: sandboxv1alpha1.NewForConfigOrDie(w.api), Reach: Directly(&net.Dialer{}), Wait: DefaultWait, Clock: skipsPauses{w.clock}}
+	config := Config{
+		API: sandboxv1alpha1.NewForConfigOrDie(w.api), Reach: Directly(&net.Dialer{}),
+		Wait: DefaultWait, Clock: skipsPauses{w.clock},
+	}
 	for _, change := range changes {
 		change(&config)
 	}

@@ -21,7 +21,8 @@ var columns = []metav1.TableColumnDefinition{
 	{Name: "Hosts", Type: "string", Description: "What may be reached."},
 	{Name: "TLS", Type: "string", Description: "Whether the proxy reads requests, or only the TLS server name."},
 	{Name: "Credentials", Type: "string", Description: "The types of the credentials that the proxy adds."},
-	{Name: "Ready", Type: "string", Description: "Whether the proxy has its credentials; if it has any, Unknown until a sandbox uses the Connection."},
+	{Name: "Ready", Type: "string", Description: "Whether the proxy has its credentials; " +
+		"if it has any, Unknown until a sandbox uses the Connection."},
 	printing.AgeColumn,
 	{Name: "Message", Type: "string", Priority: 1, Description: "The Ready condition's message."},
 }

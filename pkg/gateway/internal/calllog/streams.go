@@ -31,8 +31,9 @@ var unlogged = map[string]bool{
 // OfRequest describes a request for the tool server's HTTP front, as far as its URL does. It returns nil for a request
 // that is not logged. If hasMessage is true, the rest is in the message with which the body begins.
 func OfRequest(r *http.Request) (_ *Entry, hasMessage bool) {
-	operation := r.Method + " " + r.URL.Path
-	switch path := r.URL.Path; {
+	path := r.URL.Path
+	operation := r.Method + " " + path
+	switch {
 	case unlogged[operation]:
 		return nil, false
 	case strings.HasPrefix(path, "/process."):
