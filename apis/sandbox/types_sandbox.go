@@ -79,12 +79,15 @@ type SandboxStatus struct {
 
 type SandboxUse struct {
 	Number        int32
+	FirstNumber   int32
 	PodUID        types.UID
 	ContainerID   string
 	Image         string
 	ImageID       string
 	MemoryRequest int64
 	CPURequest    int64
+	MemoryLimit   int64
+	CPULimit      int64
 	KeyID         string
 	Original      string
 }

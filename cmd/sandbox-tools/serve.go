@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"syscall"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver"
 )
@@ -75,6 +76,8 @@ func serveCommand(flags *flag.FlagSet) func() error {
 			exit(canary.ExitNotIsolated, "sandbox-tools: "+err.Error())
 		case errors.Is(err, errNoProxy):
 			exit(canary.ExitNoProxy, "sandbox-tools: "+err.Error())
+		case errors.Is(err, poduse.ErrLargeLayer):
+			exit(poduse.ExitLargeLayer, "sandbox-tools: "+err.Error())
 		}
 		return err
 	}

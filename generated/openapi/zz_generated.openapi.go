@@ -7003,7 +7003,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 					},
 					"reuses": {
 						SchemaProps: spec.SchemaProps{
-							Description: "reuses is how many earlier claims have used that Sandbox. It is zero unless the class has reuse.",
+							Description: "reuses is how many earlier claims have used that Sandbox's current pod. It is zero unless the class has reuse.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
@@ -8870,7 +8870,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPoolStatus(ref common.R
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions include Ready, which explains what the pool is waiting for while it has too few free Sandboxes, Stalled and ReuseUnavailable.",
+							Description: "conditions include Ready, which explains what the pool is waiting for while it has too few free Sandboxes, Stalled, ReuseUnavailable and ImageChangeUnavailable.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -10051,7 +10051,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSpec(ref common.Referen
 					},
 					"reuses": {
 						SchemaProps: spec.SchemaProps{
-							Description: "reuses is how many earlier claims have used the Sandbox. It grows by one in the write that clears claimRef.",
+							Description: "reuses is how many earlier claims have used the Sandbox, in any of its pods. It grows by one in the write that clears claimRef.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
@@ -10252,7 +10252,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxStatus(ref common.Refer
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions include Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts, which are copied to the claim, and PodUnconfirmed and ReuseUnavailable, which are not.",
+							Description: "conditions include Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts, which are copied to the claim, and PodUnconfirmed, ReuseUnavailable and ImageChangeUnavailable, which are not.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -10836,6 +10836,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxUse(ref common.Referenc
 							Format:      "int32",
 						},
 					},
+					"firstNumber": {
+						SchemaProps: spec.SchemaProps{
+							Description: "firstNumber is the number of its pod's first use. It is zero unless that pod has replaced a used one.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
 					"podUID": {
 						SchemaProps: spec.SchemaProps{
 							Description: "podUID is the UID of its pod.",
@@ -10878,6 +10885,20 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxUse(ref common.Referenc
 					"cpuRequest": {
 						SchemaProps: spec.SchemaProps{
 							Description: "cpuRequest is its CPU request in millicores. The server lowers that by one with each change of the image.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"memoryLimit": {
+						SchemaProps: spec.SchemaProps{
+							Description: "memoryLimit is the memory limit of its pod's first container, in bytes. A pod whose limits change is not reused.",
+							Type:        []string{"integer"},
+							Format:      "int64",
+						},
+					},
+					"cpuLimit": {
+						SchemaProps: spec.SchemaProps{
+							Description: "cpuLimit is the CPU limit of its pod's first container, in millicores.",
 							Type:        []string{"integer"},
 							Format:      "int64",
 						},

@@ -6,6 +6,8 @@
 // earlier claim is refused before it has sent anything.
 package poduse
 
+import "errors"
+
 const (
 	path            = "/use"
 	idHeader        = "Omnia-Use"
@@ -15,7 +17,16 @@ const (
 	// MaxOriginal is the size limit of Report.Original.
 	MaxOriginal = 64 << 10
 	maxMessage  = 4 * MaxOriginal
+
+	// MaxLayer is how many bytes a container may leave in its writable layer if its pod is to be reused. The kubelet
+	// keeps a pod's last dead container, and counts its layer against no limit.
+	MaxLayer = 100 << 20
+	// ExitLargeLayer is the exit code of a tool server that has stopped with ErrLargeLayer.
+	ExitLargeLayer = 80
 )
+
+// ErrLargeLayer means that a container leaves more than MaxLayer.
+var ErrLargeLayer = errors.New("the container leaves too much outside its volumes for its pod to be reused")
 
 // Order lets one container serve. The server signs it, because an earlier container knows all that it was sent.
 type Order struct {

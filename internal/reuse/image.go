@@ -4,6 +4,8 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
@@ -34,7 +36,15 @@ func AllowsOtherImages(s *v1alpha1.Sandbox) bool {
 
 // TakesOtherImages reports whether a Sandbox's current pod can serve a claim for another image.
 func TakesOtherImages(s *v1alpha1.Sandbox) bool {
-	return s.Status.Use != nil && s.Status.Use.Image != "" && Unavailability(s) == nil
+	if s.Status.Use == nil || s.Status.Use.Image == "" {
+		return false
+	}
+	return Unavailability(s) == nil && ImageChangeUnavailability(s) == nil
+}
+
+// ImageChangeUnavailability returns a Sandbox's condition ImageChangeUnavailable, or nil.
+func ImageChangeUnavailability(s *v1alpha1.Sandbox) *metav1.Condition {
+	return apimeta.FindStatusCondition(s.Status.Conditions, v1alpha1.ConditionImageChangeUnavailable)
 }
 
 // cpuRange returns the CPU request of a class, and the lowest that its pods may get, in millicores.

@@ -1,6 +1,7 @@
 package reuse
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -45,6 +46,7 @@ func TestAtClaimEnd_AtTheLowestCPURequest_DiscardsThePod(t *testing.T) {
 		f := inUse(classWithCPU(cpu))
 		f.Sandbox.Spec.Class.Image = "a"
 		f.Sandbox.Status.Use.Image, f.Sandbox.Status.Use.CPURequest = "a", lowest+1
+		f.Pod.Spec.Containers[0].Resources.Requests[corev1.ResourceCPU] = resource.MustParse(fmt.Sprint(lowest+1, "m"))
 		assert.Nil(t, f.AtClaimEnd(), cpu)
 		f.Sandbox.Status.Use.CPURequest--
 		assert.Equal(t, LimitReached, f.AtClaimEnd().Reason, cpu)

@@ -1,6 +1,7 @@
 package reuse
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -92,12 +93,16 @@ type Container struct {
 	StartedAt   time.Time
 	// Failure is the kubelet's reason if it has failed to start it, or is backing off.
 	Failure string
+	// LastExitCode is that of the pod's last container to have ended.
+	LastExitCode int32
 	// Image is the value of AnnotationImage.
 	Image string
 	// Requested is the memory request in the pod's spec, and Granted the one in its status.
 	Requested, Granted int64
 	// RequestedCPU and GrantedCPU are the same for CPU, in millicores.
 	RequestedCPU, GrantedCPU int64
+	// MemoryLimit and CPULimit are the limits in the pod's spec, in the same units.
+	MemoryLimit, CPULimit int64
 	// Resizing is true while the kubelet works on a resize. Deferred is why it does not.
 	Resizing bool
 	Deferred string
@@ -106,6 +111,18 @@ type Container struct {
 // replaces reports whether the kubelet confirms that this container follows that of a use, with the requested memory.
 func (c Container) replaces(use *v1alpha1.SandboxUse) bool {
 	return c.Running && c.ID != use.ContainerID && c.Granted == c.Requested && !c.Resizing
+}
+
+// resizedByOthers reports whether somebody else has changed the limits or the CPU request of a Sandbox's container.
+func (c Container) resizedByOthers(s *v1alpha1.Sandbox) bool {
+	use := s.Status.Use
+	if use == nil || use.MemoryLimit == 0 { // an earlier release did not record the limits
+		return false
+	}
+	if c.MemoryLimit != use.MemoryLimit || c.CPULimit != use.CPULimit {
+		return true
+	}
+	return c.RequestedCPU != use.CPURequest && !s.ChangingImage()
 }
 
 var startingReasons = []string{"ContainerCreating", "PodInitializing"}
@@ -120,6 +137,8 @@ func ContainerOf(pod *corev1.Pod) (c Container) {
 		if spec := &pod.Spec.Containers[i]; spec.Name == v1alpha1.SandboxContainer {
 			c.Requested = spec.Resources.Requests.Memory().Value()
 			c.RequestedCPU = spec.Resources.Requests.Cpu().MilliValue()
+			c.MemoryLimit = spec.Resources.Limits.Memory().Value()
+			c.CPULimit = spec.Resources.Limits.Cpu().MilliValue()
 		}
 	}
 	for _, status := range pod.Status.ContainerStatuses {
@@ -134,6 +153,9 @@ func ContainerOf(pod *corev1.Pod) (c Container) {
 		}
 		if waiting := status.State.Waiting; waiting != nil && !slices.Contains(startingReasons, waiting.Reason) {
 			c.Failure = waiting.Reason
+		}
+		if exit := cmp.Or(status.State.Terminated, status.LastTerminationState.Terminated); exit != nil {
+			c.LastExitCode = exit.ExitCode
 		}
 		if status.Resources != nil {
 			c.Granted = status.Resources.Requests.Memory().Value()

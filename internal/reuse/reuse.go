@@ -49,6 +49,7 @@ const (
 	NotRestarted    Reason = "NotRestarted"
 	ImageNotChanged Reason = "ImageNotChanged"
 	CleaningFailed  Reason = "CleaningFailed"
+	LayerTooLarge   Reason = "LayerTooLarge"
 	Unavailable     Reason = "Unavailable"
 	Requested       Reason = "Requested"
 	Unused          Reason = "Unused"
@@ -57,7 +58,7 @@ const (
 // Reasons has all of them.
 var Reasons = []Reason{
 	LimitReached, NodeCordoned, NotReady, Outdated, PodChanged, NotRestarted, ImageNotChanged, CleaningFailed,
-	Unavailable, Requested, Unused,
+	LayerTooLarge, Unavailable, Requested, Unused,
 }
 
 // Discard is the decision to delete a pod.
@@ -73,6 +74,14 @@ func discard(reason Reason, format string, args ...any) *Discard {
 // Idle reports whether a Sandbox has a reusable pod in which no claim's container runs.
 func Idle(s *v1alpha1.Sandbox) bool {
 	return s.Reusable() && (s.Spec.ClaimRef == nil || s.Status.Use == nil || s.Unclean())
+}
+
+// Count returns how many earlier claims have used a Sandbox's current pod.
+func Count(s *v1alpha1.Sandbox) int32 {
+	if s.Status.Use == nil {
+		return 0
+	}
+	return s.Spec.Reuses - s.Status.Use.FirstNumber
 }
 
 // Unavailability returns a Sandbox's condition ReuseUnavailable, or nil.

@@ -13,6 +13,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 )
 
@@ -106,6 +107,53 @@ func TestNext(t *testing.T) {
 		"the key was removed":            {inUse(otherKey, after(keyDelay)), Outdated},
 		"the key may be new":             {inUse(otherKey), Wait},
 	})
+}
+
+func TestNext_AfterALargeLayer_DiscardsThePod_UnlessItsClaimGoesOn(t *testing.T) {
+	exit := corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: poduse.ExitLargeLayer}}
+	stopped := func(f *Facts) { f.Pod.Status.ContainerStatuses[0].State = exit }
+	followsIt := func(f *Facts) { f.Pod.Status.ContainerStatuses[0].LastTerminationState = exit }
+	assertNext(t, map[string]nextCase{
+		"stopped":              {inUse(freed, resized, stopped), LayerTooLarge},
+		"replaced":             {inUse(freed, resized, runs("second", request-1), followsIt), LayerTooLarge},
+		"with another image":   {wantsB(hasB, lowered, grants("second", request, "49m"), followsIt), LayerTooLarge},
+		"an unplanned restart": {inUse(runs("second", request), followsIt), Open},
+	})
+}
+
+func TestPod_ResizedBySomebodyElse_ServesNoFurtherClaim(t *testing.T) {
+	reopened := func(f *Facts) { f.Sandbox.Status.Use = new(f.NextUse()) }
+	inPool := func(f *Facts) { f.Sandbox.Spec.ClaimRef = nil }
+	unrecorded := func(f *Facts) { f.Sandbox.Status.Use.MemoryLimit = 0 }
+	other := resource.MustParse("7")
+	for name, resize := range map[string]change{
+		"memory limit": func(f *Facts) { f.Pod.Spec.Containers[0].Resources.Limits[corev1.ResourceMemory] = other },
+		"CPU limit":    func(f *Facts) { f.Pod.Spec.Containers[0].Resources.Limits[corev1.ResourceCPU] = other },
+		"CPU request":  func(f *Facts) { f.Pod.Spec.Containers[0].Resources.Requests[corev1.ResourceCPU] = other },
+	} {
+		t.Run(name, func(t *testing.T) {
+			assert.Equal(t, unexpectedSize, inUse(resize, runs("second", request), reopened).AtClaimEnd())
+			assertNext(t, map[string]nextCase{
+				"in use":                {inUse(resize), Serve},
+				"in a pool":             {inUse(inPool, resize), PodChanged},
+				"being cleaned":         {inUse(freed, resize), PodChanged},
+				"by a webhook":          {inUse(unopened, resize, reopened, inPool), Serve},
+				"of an earlier release": {inUse(unrecorded, inPool), Serve},
+			})
+		})
+	}
+}
+
+func TestCount_BeginsAgainWithEachPod(t *testing.T) {
+	f := inUse(freed, freed, freed)
+	assert.EqualValues(t, 3, Count(f.Sandbox))
+	unopened(&f)
+	assert.Zero(t, Count(f.Sandbox))
+	for want := range int32(2) {
+		f.Sandbox.Status.Use = new(f.NextUse())
+		assert.Equal(t, want, Count(f.Sandbox))
+		freed(&f)
+	}
 }
 
 type nextCase struct {

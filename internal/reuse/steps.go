@@ -5,10 +5,13 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	corev1helpers "k8s.io/component-helpers/scheduling/corev1"
+	"k8s.io/klog/v2"
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/imageid"
+	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 )
 
@@ -40,12 +43,14 @@ func (f Facts) AtClaimEnd() *Discard {
 	switch part := survivor(f.Pod); {
 	case unavailable != nil:
 		return discard(Unavailable, "%s", unavailable.Message)
-	case s.Spec.Reuses+1 >= MaxUses:
+	case Count(s)+1 >= MaxUses:
 		return discard(LimitReached, "it has served %d claims", MaxUses)
 	case s.Status.Use.Image != "" && s.Status.Use.CPURequest <= lowestCPU:
 		return discard(LimitReached, "changes of its image have lowered its CPU request to %dm", lowestCPU)
 	case part != "":
 		return discard(PodChanged, "it has %s", part)
+	case ContainerOf(f.Pod).resizedByOthers(s):
+		return unexpectedSize
 	case f.Pod.Annotations[AnnotationPinned] != "":
 		return discard(Outdated, "it was created with the image of a snapshot, whose tag has moved")
 	}
@@ -90,10 +95,8 @@ func (f Facts) Next() (Step, *Discard) {
 		return Wait, discard(Outdated, "the server no longer has the key that it trusts")
 	case use == nil && f.Pod.CreationTimestamp.Time.Before(f.StoreSince), use != nil && use.PodUID != f.Pod.UID:
 		return Wait, discard(PodChanged, "it may have served a claim that the store does not record")
-	case s.Unclean() && c.Deferred != "":
-		return Wait, discard(NotRestarted, "the kubelet did not resize it: %s", c.Deferred)
-	case s.ChangingImage():
-		return f.nextWhileChangingImage(c)
+	case Idle(s) && c.resizedByOthers(s):
+		return Wait, unexpectedSize
 	case s.Unclean():
 		return f.nextWhileUnclean(c)
 	case Serves(s, f.Pod):
@@ -106,11 +109,26 @@ func (f Facts) Next() (Step, *Discard) {
 	return Wait, nil
 }
 
-var unexpectedSpec = discard(PodChanged, "its memory request or image is not the one that the server has set")
+var (
+	unexpectedSpec = discard(PodChanged, "its memory request or image is not the one that the server has set")
+	unexpectedSize = discard(PodChanged, "somebody has changed its limits or its CPU request")
+)
 
-// nextWhileUnclean trusts only the kubelet. The earlier container can answer at the pod's port, and can cause a restart
-// that the resize has yet to follow.
 func (f Facts) nextWhileUnclean(c Container) (Step, *Discard) {
+	switch {
+	case c.LastExitCode == poduse.ExitLargeLayer:
+		return Wait, discard(LayerTooLarge, "its claim left more than %d MiB outside its volumes", poduse.MaxLayer>>20)
+	case c.Deferred != "":
+		return Wait, discard(NotRestarted, "the kubelet did not resize it: %s", c.Deferred)
+	case f.Sandbox.ChangingImage():
+		return f.nextWhileChangingImage(c)
+	}
+	return f.nextWithSameImage(c)
+}
+
+// nextWithSameImage trusts only the kubelet. The earlier container can answer at the pod's port, and can cause a
+// restart that the resize has yet to follow.
+func (f Facts) nextWithSameImage(c Container) (Step, *Discard) {
 	s, use := f.Sandbox, f.Sandbox.Status.Use
 	asked := c.Requested == use.MemoryRequest-1
 	replaced := asked && c.replaces(use)
@@ -137,7 +155,10 @@ func (f Facts) nextWhileUnclean(c Container) (Step, *Discard) {
 // NextUse returns the Sandbox's status.use for the container that is to be opened. For a new pod, it lacks Original.
 func (f Facts) NextUse() v1alpha1.SandboxUse {
 	c := ContainerOf(f.Pod)
-	first := v1alpha1.SandboxUse{PodUID: f.Pod.UID, ImageID: c.ImageID, KeyID: f.Pod.Annotations[AnnotationKey]}
+	first := v1alpha1.SandboxUse{
+		FirstNumber: f.Sandbox.Spec.Reuses, PodUID: f.Pod.UID, KeyID: f.Pod.Annotations[AnnotationKey],
+		ImageID: c.ImageID, CPURequest: c.RequestedCPU, MemoryLimit: c.MemoryLimit, CPULimit: c.CPULimit,
+	}
 	use := ptr.Deref(f.Sandbox.Status.Use, first)
 	use.Number = f.Sandbox.Spec.Reuses
 	use.ContainerID = c.ID
@@ -146,14 +167,21 @@ func (f Facts) NextUse() v1alpha1.SandboxUse {
 	if c.Image != "" && (use.Image != "" || c.RequestedCPU == firstCPU) { // a webhook may have overridden the request
 		use.Image = c.Image
 		use.ImageID = c.ImageID
+	}
+	if f.Sandbox.ChangingImage() {
 		use.CPURequest = c.RequestedCPU
 	}
 	return use
 }
 
-// Cordoned reports whether a node is cordoned, or an autoscaler is about to remove it.
-func Cordoned(node *corev1.Node) bool {
-	return node.Spec.Unschedulable || slices.ContainsFunc(node.Spec.Taints, func(taint corev1.Taint) bool {
-		return taint.Key == "ToBeDeletedByClusterAutoscaler" || taint.Key == "karpenter.sh/disrupted"
+// Cordoned reports whether a node is cordoned, an autoscaler is about to remove it, or a taint would keep this pod off
+// it if the pod were new.
+func Cordoned(node *corev1.NodeSpec, pod *corev1.Pod) bool {
+	return node.Unschedulable || slices.ContainsFunc(node.Taints, func(taint corev1.Taint) bool {
+		if taint.Key == "ToBeDeletedByClusterAutoscaler" || taint.Key == "karpenter.sh/disrupted" {
+			return true
+		}
+		tolerated := corev1helpers.TolerationsTolerateTaint(klog.Logger{}, pod.Spec.Tolerations, &taint, true)
+		return !tolerated && taint.Effect != corev1.TaintEffectPreferNoSchedule
 	})
 }

@@ -15,11 +15,13 @@ func (f Facts) reuseDetails() []Detail {
 	if s == nil || !s.Spec.Class.Reuse {
 		return nil
 	}
-	text := fmt.Sprintf("use %d of at most %d", s.Spec.Reuses+1, reuse.MaxUses)
+	text := fmt.Sprintf("use %d of at most %d", reuse.Count(s)+1, reuse.MaxUses)
 	if !s.Reusable() {
 		text = "none, because the sandbox has a browser session"
 	} else if found := reuse.Unavailability(s); found != nil {
 		text = "unavailable: " + found.Message
+	} else if found := reuse.ImageChangeUnavailability(s); found != nil {
+		text += "; " + found.Message
 	}
 	details := []Detail{{"Reuse", text}}
 	if events := lifecycle.UsefulEvents(f.Discards); len(events) > 0 {

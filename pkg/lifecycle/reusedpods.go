@@ -205,10 +205,15 @@ func (p Places) linger(unwanted []*v1alpha1.Sandbox, out *Decision) []*v1alpha1.
 	})
 }
 
-// reportReuse copies the condition ReuseUnavailable from a pool's Sandboxes.
+// reportReuse copies the conditions about reuse from a pool's Sandboxes.
 func (plan *PoolPlan) reportReuse(ready []*v1alpha1.Sandbox) {
+	plan.copyCondition(ready, v1alpha1.ConditionReuseUnavailable)
+	plan.copyCondition(ready, v1alpha1.ConditionImageChangeUnavailable)
+}
+
+func (plan *PoolPlan) copyCondition(ready []*v1alpha1.Sandbox, condition string) {
 	for _, s := range ready {
-		if found := reuse.Unavailability(s); found != nil {
+		if found := apimeta.FindStatusCondition(s.Status.Conditions, condition); found != nil {
 			copied := *found
 			copied.ObservedGeneration = plan.Object.Generation
 			apimeta.SetStatusCondition(&plan.Status.Conditions, copied)
@@ -216,6 +221,6 @@ func (plan *PoolPlan) reportReuse(ready []*v1alpha1.Sandbox) {
 		}
 	}
 	if len(ready) > 0 || plan.Target == 0 { // an exhausted pool knows nothing new
-		apimeta.RemoveStatusCondition(&plan.Status.Conditions, v1alpha1.ConditionReuseUnavailable)
+		apimeta.RemoveStatusCondition(&plan.Status.Conditions, condition)
 	}
 }

@@ -153,3 +153,13 @@ func TestBeginCleaning_KeepsNothingOfTheClaim(t *testing.T) {
 	own := corev1.Event{EventTime: *at(time.Minute)}
 	assert.Equal(t, []corev1.Event{own}, EventsOfUse(s, []corev1.Event{earlier, own}))
 }
+
+func TestClaim_WhoseReusedPodIsDiscarded_CountsNoReuse(t *testing.T) {
+	s := free("used", freedAgo(0))
+	claim := holder("a")
+	NameSandbox(claim, s)
+	assert.EqualValues(t, 1, claim.Status.Reuses)
+	s.Status.Use = &v1alpha1.SandboxUse{Number: 1, FirstNumber: 1}
+	NoteAllocation(claim, s)
+	assert.Zero(t, claim.Status.Reuses)
+}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/kstatus"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 )
 
 // isolationConditions are the conditions of a Sandbox of which its claim has copies.
@@ -74,7 +75,6 @@ func SetAssessment(s *v1alpha1.Sandbox, assessed Assessment, now time.Time) {
 // NameSandbox has the claim's status name its Sandbox, and that Sandbox's directory.
 func NameSandbox(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) {
 	claim.Status.SandboxName, claim.Status.VolumeSubPath = s.Name, SubPathOf(s)
-	claim.Status.Reuses = s.Spec.Reuses
 	NoteAllocation(claim, s)
 	if s.Spec.Group != nil {
 		claim.Status.GroupUID = s.Spec.Group.UID
@@ -82,9 +82,10 @@ func NameSandbox(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) {
 }
 
 // NoteAllocation copies the image and the size of a Sandbox to its claim, whose record needs them when the Sandbox may
-// already have gone.
+// already have gone. It also notes how often the Sandbox's pod was reused, which changes if the pod is replaced.
 func NoteAllocation(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) {
 	claim.Status.Allocation = &v1alpha1.Allocation{Image: s.Spec.Class.Image, Resources: *s.Spec.Class.Resources.DeepCopy()}
+	claim.Status.Reuses = reuse.Count(s)
 }
 
 // CopyIsolation gives the claim the Sandbox's conditions that say how it is isolated.

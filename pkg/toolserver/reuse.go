@@ -14,6 +14,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
 	"github.com/altairalabs/omnia-sandboxes/pkg/graceful"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/cleaning"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/diskuse"
 )
 
 const (
@@ -86,6 +87,14 @@ func (o Options) clean(ctx context.Context, pod cleaning.Pod, order poduse.Order
 		if err := trust.AwaitIdle(ctx, proxy); err != nil {
 			return fmt.Errorf("the egress proxy has not confirmed the end of the earlier claim: %w", err)
 		}
+	}
+	return nil
+}
+
+// checkLayer runs when a reusable container stops, because the next container cannot see its layer.
+func checkLayer() error {
+	if used := diskuse.OfLayer("/", poduse.MaxLayer); used != nil && *used > poduse.MaxLayer {
+		return poduse.ErrLargeLayer
 	}
 	return nil
 }

@@ -147,7 +147,11 @@ func (o Options) Run(ctx context.Context) error {
 	if err != nil || ctx.Err() != nil {
 		return err
 	}
-	return o.serve(ctx, guard)
+	err = o.serve(ctx, guard)
+	if o.Group || ctx.Err() == nil {
+		return err
+	}
+	return errors.Join(err, checkLayer())
 }
 
 // serve takes a nil guard without a ReuseKey.

@@ -1,6 +1,7 @@
 package sandboxclaim
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -95,4 +96,19 @@ func TestAcquire_UsedAt_KeepsTheClaimInUse_AndChangesNothingElse(t *testing.T) {
 	body.Spec.UsedAt = &metav1.MicroTime{Time: began}
 	_, err = w.acquire(w.agent(), anyClaim, body)
 	assert.ErrorContains(t, err, "spec.usedAt: Forbidden: applies only to an existing sandbox: set mustExist too")
+}
+
+func TestReusedSandbox_WithoutAReaderForWorkspaces_IsReadFromTheCache(t *testing.T) {
+	w := withSnapshotOrigin(t, sandbox.SandboxSettings{})
+	w.config.Workspaces.Sandboxes = nil
+	cached := w.config.Sandboxes
+	w.config.Sandboxes = func(ctx context.Context, name string) (*v1alpha1.Sandbox, error) {
+		s, err := cached(ctx, name)
+		require.NoError(t, err)
+		s.Spec.Class.Reuse = true
+		s.Spec.ClaimRef = nil // the cache has yet to show the claim
+		return s, nil
+	}
+	w.reconfigure()
+	assert.NoError(t, setHosts(w, w.agent(), &metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}}))
 }

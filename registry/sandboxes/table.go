@@ -8,6 +8,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/registry/printing"
 )
 
@@ -25,7 +26,7 @@ var columns = []metav1.TableColumnDefinition{
 	{Name: "Pod", Type: "string", Priority: 1, Description: "Its pod."},
 	{Name: "Node", Type: "string", Priority: 1, Description: "The node that its pod runs on."},
 	{Name: "Addresses", Type: "string", Priority: 1, Description: "Where it can be reached, as port=host:port."},
-	{Name: "Reuses", Type: "integer", Priority: 1, Description: "How many earlier claims have used it."},
+	{Name: "Reuses", Type: "integer", Priority: 1, Description: "How many earlier claims have used its pod."},
 }
 
 func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
@@ -34,7 +35,7 @@ func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Obj
 		return []any{
 			box.Name, printing.Owner(runtimeName(box), box.Spec.AgentRef), box.Spec.Sandbox, printing.Phase(string(box.Status.Phase), box.DeletionTimestamp),
 			v1alpha1.ReadyCondition(box.Status.Conditions).Reason, claimName(box), age, printing.ClassName(box.Spec.ClassRef), box.Status.PodName,
-			box.Status.NodeName, printing.Addresses(box.Status.Addresses), int64(box.Spec.Reuses),
+			box.Status.NodeName, printing.Addresses(box.Status.Addresses), int64(reuse.Count(versioned(box))),
 		}
 	})
 }

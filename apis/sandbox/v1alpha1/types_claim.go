@@ -260,7 +260,7 @@ type SandboxClaimStatus struct {
 	// sandboxUID distinguishes that Sandbox from an earlier one of the same name.
 	// +optional
 	SandboxUID types.UID `json:"sandboxUID,omitempty"`
-	// reuses is how many earlier claims have used that Sandbox. It is zero unless the class has reuse.
+	// reuses is how many earlier claims have used that Sandbox's current pod. It is zero unless the class has reuse.
 	// +optional
 	Reuses int32 `json:"reuses,omitempty"`
 	// groupUID identifies the group of spec.settings.group, once that has been admitted. From then on, the claim ends

@@ -85,7 +85,7 @@ type SandboxPoolStatus struct {
 	// +optional
 	Selector string `json:"selector,omitempty"`
 	// conditions include Ready, which explains what the pool is waiting for while it has too few free Sandboxes,
-	// Stalled and ReuseUnavailable.
+	// Stalled, ReuseUnavailable and ImageChangeUnavailable.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

@@ -78,7 +78,8 @@ type SandboxSpec struct {
 	// +optional
 	// +k8s:optional
 	ClaimRef *ClaimReference `json:"claimRef,omitempty"`
-	// reuses is how many earlier claims have used the Sandbox. It grows by one in the write that clears claimRef.
+	// reuses is how many earlier claims have used the Sandbox, in any of its pods. It grows by one in the write that
+	// clears claimRef.
 	// +optional
 	Reuses int32 `json:"reuses,omitempty"`
 	// group is set if the Sandbox is a member of a group.
@@ -206,7 +207,7 @@ type SandboxStatus struct {
 	// +k8s:opaqueType
 	LastDisruption *Disruption `json:"lastDisruption,omitempty"`
 	// conditions include Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts, which are copied to the claim, and
-	// PodUnconfirmed and ReuseUnavailable, which are not.
+	// PodUnconfirmed, ReuseUnavailable and ImageChangeUnavailable, which are not.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -220,6 +221,9 @@ type SandboxStatus struct {
 type SandboxUse struct {
 	// number is the Sandbox's spec.reuses at the time. If it is lower now, the container is an earlier claim's.
 	Number int32 `json:"number"`
+	// firstNumber is the number of its pod's first use. It is zero unless that pod has replaced a used one.
+	// +optional
+	FirstNumber int32 `json:"firstNumber,omitempty"`
 	// podUID is the UID of its pod.
 	PodUID types.UID `json:"podUID"`
 	// containerID is the ID that the kubelet reports for it.
@@ -234,6 +238,12 @@ type SandboxUse struct {
 	// cpuRequest is its CPU request in millicores. The server lowers that by one with each change of the image.
 	// +optional
 	CPURequest int64 `json:"cpuRequest,omitempty"`
+	// memoryLimit is the memory limit of its pod's first container, in bytes. A pod whose limits change is not reused.
+	// +optional
+	MemoryLimit int64 `json:"memoryLimit,omitempty"`
+	// cpuLimit is the CPU limit of its pod's first container, in millicores.
+	// +optional
+	CPULimit int64 `json:"cpuLimit,omitempty"`
 	// keyID names the server's key from which the secret ID of the use is derived.
 	KeyID string `json:"keyID"`
 	// original describes the new pod's volumes and files in /etc, in a format that only its tool server reads. It is

@@ -102,6 +102,9 @@ const (
 	// ConditionReuseUnavailable is true on a Sandbox, and on its pool, if the class has reuse but the cluster does not
 	// allow it. Each claim then gets a new pod.
 	ConditionReuseUnavailable = "ReuseUnavailable"
+	// ConditionImageChangeUnavailable is true on a Sandbox, and on its pool, while the cluster refuses to change the
+	// images of the class's pods. A pod is then reused only for its own image.
+	ConditionImageChangeUnavailable = "ImageChangeUnavailable"
 )
 
 // Reasons of the EgressResolved condition.

@@ -2475,7 +2475,13 @@ var schemaYAML = typed.YAMLObject(`types:
       type:
         scalar: string
       default: ""
+    - name: cpuLimit
+      type:
+        scalar: numeric
     - name: cpuRequest
+      type:
+        scalar: numeric
+    - name: firstNumber
       type:
         scalar: numeric
     - name: image
@@ -2489,6 +2495,9 @@ var schemaYAML = typed.YAMLObject(`types:
       type:
         scalar: string
       default: ""
+    - name: memoryLimit
+      type:
+        scalar: numeric
     - name: memoryRequest
       type:
         scalar: numeric

@@ -212,6 +212,9 @@ func trimPod(pod *corev1.Pod) {
 	pod.Status.ContainerStatuses = noteworthy(old.ContainerStatuses, isEnrolment || otherImage)
 }
 
+// maxTolerations is twice what a class may have, because admission adds some.
+const maxTolerations = 128
+
 // trimReusablePod also keeps what package reuse reads.
 func trimReusablePod(pod *corev1.Pod) {
 	old := pod.Status
@@ -224,12 +227,15 @@ func trimReusablePod(pod *corev1.Pod) {
 		if c.Name == v1alpha1.SandboxContainer {
 			containers = []corev1.Container{{Name: c.Name, Image: lifecycle.Clip(c.Image, maxMeta)}}
 			containers[0].Resources.Requests = c.Resources.Requests
+			containers[0].Resources.Limits = c.Resources.Limits
 		}
 	}
+	tolerations := interned.Of(first(maxTolerations, pod.Spec.Tolerations))
 	trimPod(pod)
 	maps.Copy(annotations, pod.Annotations)
 	pod.Annotations = annotations
 	pod.Spec.Containers = containers
+	pod.Spec.Tolerations = tolerations
 	pod.Status.ContainerStatuses = noteworthy(old.ContainerStatuses, true)
 	for i, status := range old.ContainerStatuses {
 		pod.Status.ContainerStatuses[i].ContainerID = status.ContainerID

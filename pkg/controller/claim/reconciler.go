@@ -182,7 +182,7 @@ func (r *Reconciler) follow(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, e
 	if s != nil {
 		lifecycle.NoteDisruption(claim, s, now.Time)
 		lifecycle.NoteHosts(claim, s)
-		lifecycle.NoteAllocation(claim, s) // a release before 0.6.0 may have bound it
+		lifecycle.NoteAllocation(claim, s) // its pod may be a new one, or a release before 0.6.0 may have bound it
 	}
 	if expiry.Stop != nil {
 		claim.Status.Stop = expiry.Stop

@@ -45,7 +45,7 @@ func (r *Reconciler) discardSandbox(ctx context.Context, s *v1alpha1.Sandbox, wh
 func (r *Reconciler) recordDiscard(ctx context.Context, s *v1alpha1.Sandbox, why *reuse.Discard) {
 	metrics.DiscardedPods.WithLabelValues(string(why.Reason)).Inc()
 	if why.Reason == reuse.NotRestarted {
-		r.notRestarted.Set(classOf(s), restartFailures{r.restartFailuresOf(s).count + 1, why.Message}, reusePause)
+		r.countFailure(s, why)
 	}
 	// Without the runtime, there is no Event.
 	runtime, _ := setup.AgentRuntime(ctx, r.Host, client.ObjectKey{Namespace: s.Namespace, Name: s.RuntimeName()})

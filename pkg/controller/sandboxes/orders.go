@@ -30,9 +30,10 @@ func (r *Reconciler) open(facts reuse.Facts) *reuse.Discard {
 		return nil
 	case !s.Reusable():
 	case s.Unclean():
-		r.notRestarted.Delete(classOf(s))
+		r.forgetFailures(s, reuse.NotRestarted)
 	case s.Status.Use == nil && sent.Original == "":
-		r.setReuseUnavailable(s, reuse.CleaningFailed, "the pod cannot be cleaned: "+sent.Warning)
+		r.setUnavailable(s, v1alpha1.ConditionReuseUnavailable, reuse.CleaningFailed,
+			"the pod cannot be cleaned: "+sent.Warning)
 	case s.Status.Use == nil:
 		use.Original = sent.Original
 	}

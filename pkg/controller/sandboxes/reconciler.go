@@ -92,10 +92,10 @@ type Reconciler struct {
 	// confirmations has the lists of hosts that askProxy is waiting for.
 	confirmations transfers.Table
 	askProxy      func(context.Context, *v1alpha1.Sandbox) error
-	// notRestarted has restartFailures by classKey.
-	notRestarted *expiring.Expiring
-	// cordoned remembers for cordonTTL which nodes are cordoned.
-	cordoned *expiring.Expiring
+	// reuseFailures has failures by failureKey.
+	reuseFailures *expiring.Expiring
+	// nodeSpecs remembers the *corev1.NodeSpec of nodes for cordonTTL.
+	nodeSpecs *expiring.Expiring
 }
 
 var _ reconcile.Reconciler = &Reconciler{}

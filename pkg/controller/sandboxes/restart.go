@@ -44,21 +44,37 @@ func (r *Reconciler) awaitsNextClaim(ctx context.Context, w *work) bool {
 	return true
 }
 
-// changeImage gives a pod the image of its Sandbox. The pod becomes the cluster's response.
+// changeImage gives a pod the image of its Sandbox, and counts the cluster's refusals. An image that later fails to
+// start does not count, because that is no fault of the class.
 func (r *Reconciler) changeImage(ctx context.Context, s *v1alpha1.Sandbox, pod *corev1.Pod) (*reuse.Discard, error) {
+	why, err := r.patchImage(ctx, s, pod)
+	switch {
+	case err != nil:
+	case why == nil:
+		r.forgetFailures(s, reuse.ImageNotChanged)
+	case why.Reason == reuse.ImageNotChanged:
+		r.countFailure(s, why)
+	}
+	return why, err
+}
+
+// patchImage sets a pod's image, and lowers its CPU request. The pod becomes the cluster's response to the first write.
+func (r *Reconciler) patchImage(ctx context.Context, s *v1alpha1.Sandbox, pod *corev1.Pod) (*reuse.Discard, error) {
 	before := pod.DeepCopy()
 	reuse.SetImage(pod, s.Spec.Class.Image)
 	switch err := r.Host.Patch(ctx, pod, client.StrategicMergeFrom(before, client.MergeFromWithOptimisticLock{})); {
 	case apierrors.IsConflict(err):
 		return nil, errChanged
+	case setup.Refused(err):
+		return &reuse.Discard{Reason: reuse.ImageNotChanged, Message: fmt.Sprint("its update was refused: ", err)}, nil
 	case err != nil:
-		return &reuse.Discard{Reason: reuse.ImageNotChanged, Message: fmt.Sprint("its update failed: ", err)}, nil
+		return &reuse.Discard{Reason: reuse.Unavailable, Message: fmt.Sprint("its update failed: ", err)}, nil
 	}
 	if why := reuse.CheckImageChange(before, pod); why != nil {
 		return why, nil
 	}
 	why, err := r.resize(ctx, s, pod)
-	if why != nil {
+	if why != nil && why.Reason == reuse.NotRestarted {
 		why.Reason = reuse.ImageNotChanged // restarts with the same image may still work
 	}
 	return why, err

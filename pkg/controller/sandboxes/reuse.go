@@ -3,13 +3,10 @@ package sandboxes
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apimeta "k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
@@ -21,34 +18,11 @@ import (
 )
 
 const (
-	// After maxNotRestarted pods of a class in a row were not restarted, its pods are not reused for reusePause.
-	maxNotRestarted = 3
-	reusePause      = 10 * time.Minute
 	// keyRecheck is how often a pod in use is checked against the server's keys, whose changes no event reports.
 	keyRecheck = time.Minute
 	// cordonTTL is how long the pods of a node share one read of it.
 	cordonTTL = time.Second
 )
-
-// classKey identifies a class in one namespace, because quotas and policies differ between namespaces.
-type classKey struct {
-	namespace string
-	ref       v1alpha1.ClassReference
-}
-
-func classOf(s *v1alpha1.Sandbox) classKey { return classKey{s.Namespace, s.Spec.ClassRef} }
-
-// restartFailures are those of one class since its last success.
-type restartFailures struct {
-	count int
-	last  string
-}
-
-func (r *Reconciler) restartFailuresOf(s *v1alpha1.Sandbox) restartFailures {
-	kept, _ := r.notRestarted.Get(classOf(s))
-	failures, _ := kept.(restartFailures)
-	return failures
-}
 
 func (r *Reconciler) reuseFacts(s *v1alpha1.Sandbox, pod *corev1.Pod) reuse.Facts {
 	return reuse.Facts{
@@ -89,7 +63,7 @@ func (r *Reconciler) whyNotReusable(ctx context.Context, s *v1alpha1.Sandbox, cl
 		return &reuse.Discard{Reason: reuse.Outdated, Message: obstacle.Message()}
 	}
 	facts := r.reuseFacts(s, pod)
-	facts.Cordoned = pod.Spec.NodeName != "" && r.isCordoned(ctx, pod.Spec.NodeName)
+	facts.Cordoned = pod.Spec.NodeName != "" && r.isCordoned(ctx, pod)
 	return facts.AtClaimEnd()
 }
 
@@ -98,7 +72,7 @@ func (r *Reconciler) advanceUse(ctx context.Context, w *work, pod *corev1.Pod) (
 	s, facts := w.sandbox, r.reuseFacts(w.sandbox, pod)
 	w.requeueAfter = setup.Soonest(w.requeueAfter, keyRecheck)
 	if reuse.Idle(s) && s.Spec.Reuses > 0 {
-		facts.Cordoned = !s.Unclean() && lifecycle.IsFree(s) && r.isCordoned(ctx, pod.Spec.NodeName)
+		facts.Cordoned = !s.Unclean() && lifecycle.IsFree(s) && r.isCordoned(ctx, pod)
 		w.requeueAfter = setup.Soonest(w.requeueAfter, setup.Recheck)
 	}
 	step, why := facts.Next()
@@ -141,34 +115,16 @@ func notReady(pod *corev1.Pod) *corev1.Pod {
 	return pod
 }
 
-// reportReuse sets the condition ReuseUnavailable while the restarts of a Sandbox's class keep failing.
-func (r *Reconciler) reportReuse(s *v1alpha1.Sandbox) {
-	switch failures := r.restartFailuresOf(s); {
-	case !s.Reusable():
-	case s.Status.Use != nil && s.Status.Use.Original == "": // open has set it for good
-	case failures.count >= maxNotRestarted:
-		r.setReuseUnavailable(s, reuse.NotRestarted, fmt.Sprintf(
-			"reuse is paused for %s, because %d pods in a row were not restarted. The last one: %s",
-			reusePause, maxNotRestarted, failures.last))
-	default:
-		apimeta.RemoveStatusCondition(&s.Status.Conditions, v1alpha1.ConditionReuseUnavailable)
+// isCordoned also returns true if the pod's node cannot be read.
+func (r *Reconciler) isCordoned(ctx context.Context, pod *corev1.Pod) bool {
+	name := pod.Spec.NodeName
+	if spec, known := r.nodeSpecs.Get(name); known {
+		return reuse.Cordoned(spec.(*corev1.NodeSpec), pod)
 	}
-}
-
-func (r *Reconciler) setReuseUnavailable(s *v1alpha1.Sandbox, reason reuse.Reason, message string) {
-	r.setCondition(s, metav1.Condition{
-		Type: v1alpha1.ConditionReuseUnavailable, Status: metav1.ConditionTrue, Reason: string(reason),
-		Message: lifecycle.Clip(message, 1024),
-	})
-}
-
-// isCordoned also returns true if the node cannot be read.
-func (r *Reconciler) isCordoned(ctx context.Context, name string) bool {
-	if cordoned, known := r.cordoned.Get(name); known {
-		return cordoned.(bool)
+	spec := corev1.NodeSpec{Unschedulable: true}
+	if node := r.ReadNode(ctx, name); node != nil {
+		spec = node.Spec
 	}
-	node := r.ReadNode(ctx, name)
-	cordoned := node == nil || reuse.Cordoned(node)
-	r.cordoned.Set(name, cordoned, cordonTTL)
-	return cordoned
+	r.nodeSpecs.Set(name, &spec, cordonTTL)
+	return reuse.Cordoned(&spec, pod)
 }

@@ -54,8 +54,8 @@ func Add(ctx context.Context, to setup.Clusters, egress *proxies.Reconciler, fou
 		userFiles: expiring.NewLRUExpireCacheWithClock(maxUserFiles, to.Clock), toolServers: newToolServers(to.Network.Control.Await, to.Clock)}
 	r.fallbacks = expiring.NewExpiringWithClock(to.Clock)
 	r.failedMounts = expiring.NewExpiringWithClock(to.Clock)
-	r.notRestarted = expiring.NewExpiringWithClock(to.Clock)
-	r.cordoned = expiring.NewExpiringWithClock(to.Clock)
+	r.reuseFailures = expiring.NewExpiringWithClock(to.Clock)
+	r.nodeSpecs = expiring.NewExpiringWithClock(to.Clock)
 	r.replacements.Clock = to.Clock
 	r.askProxy = egress.ConfirmHosts
 	if err := addIndexes(ctx, to); err != nil {

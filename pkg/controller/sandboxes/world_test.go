@@ -49,6 +49,8 @@ func newWorld(t *testing.T, change ...func(*v1alpha1.Sandbox)) *world {
 	w.r.userFiles = expiring.NewLRUExpireCacheWithClock(maxUserFiles, w.Now)
 	w.r.fallbacks = expiring.NewExpiringWithClock(w.Now)
 	w.r.failedMounts = expiring.NewExpiringWithClock(w.Now)
+	w.r.reuseFailures = expiring.NewExpiringWithClock(w.Now)
+	w.r.nodeSpecs = expiring.NewExpiringWithClock(w.Now)
 	w.r.toolServers = newToolServers(nil, w.Now)
 	w.r.proxies = &proxies.Reconciler{Clusters: w.Clusters}
 	w.r.found = Findings{

@@ -1,9 +1,12 @@
 package metrics
 
 import (
+	"math"
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/diskuse"
 )
 
 const (
@@ -71,14 +74,15 @@ func (d *Disk) measureIfDue(age time.Duration) <-chan struct{} {
 
 func (d *Disk) measure() {
 	began := time.Now()
-	read := useOfFileSystem
+	var use diskUse
 	switch {
 	case d.Limit > 0 && d.Path == "/":
-		read = useOfOverlay
+		use.used = diskuse.OfLayer(d.Path, math.MaxInt64)
 	case d.Limit > 0:
-		read = useOfFolder
+		use.used = diskuse.OfFolder(d.Path)
+	default:
+		use = useOfFileSystem(d.Path)
 	}
-	use := read(d.Path)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.last = use

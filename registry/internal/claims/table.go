@@ -38,7 +38,7 @@ var columns = []metav1.TableColumnDefinition{
 	{Name: "Disruption", Type: "string", Description: "Why and when the sandbox last lost processes or files."},
 	{Name: "Settings", Type: "string", Description: "The image and the size that it has chosen instead of its class's, " +
 		"and no-network if it has given up the network."},
-	{Name: "Reuses", Type: "integer", Priority: 1, Description: "How many earlier claims have used its Sandbox."},
+	{Name: "Reuses", Type: "integer", Priority: 1, Description: "How many earlier claims have used its pod."},
 	{Name: "Creator", Type: "string", Priority: 1, Description: "The user who created it."},
 }
 

@@ -82,6 +82,27 @@ func disablesToolServer(e actor.Evaluator, pod *corev1.Pod) {
 	}
 }
 
+func freesThePortsOfServers(e actor.Evaluator) {
+	e.Does("kubectl sandbox init -n $NS --apply --reuse --image $1", framework.DebianImage) // without capabilities
+	allowsOnePod(e)
+	pods := sets.New[string]()
+	for range 3 {
+		claim := next(e)
+		pod := e.PodOfClaim(claim)
+		pods.Insert(pod.Name)
+		runsProgram(e, claim, "servers.py", "127.0.0.1 "+pod.Status.PodIP)
+	}
+	assert.Len(e.T, pods, 1, e.Does(discards))
+}
+
+func keepsAPodWithASmallLayer(e actor.Evaluator) {
+	e.Inits("--reuse")
+	e.PatchesClass(withScratch)
+	allowsOnePod(e)
+	pod := e.PodOfClaim(e.KeepsAfter("head -c 90M /dev/zero >/small; head -c 30M /dev/zero >/scratch/uncounted"))
+	assert.Equal(e.T, pod.UID, e.PodOfClaim(next(e)).UID, e.Does(discards))
+}
+
 func discardsWhatItCannotClean(e actor.Evaluator) {
 	e.Inits("--reuse --image " + framework.BusyboxImage)
 	allowsOnePod(e)
@@ -91,9 +112,10 @@ func discardsWhatItCannotClean(e actor.Evaluator) {
 		second := next(e)
 		assert.NotEqual(e.T, pod.UID, e.PodOfClaim(second).UID, script)
 		assert.Empty(e.T, e.Does("kubectl get sbclaim -n $NS $1 -o jsonpath={.status.lastDisruption}", second))
+		assert.Empty(e.T, e.Does("kubectl get sbclaim -n $NS $1 -o jsonpath={.status.reuses}", second))
 		e.Sees(why, discards)
 	}
-	isDiscarded("httpd -p 8000; { echo GET; sleep 1; } | nc 127.0.0.1 8000", "still blocks a port")
+	isDiscarded("dd if=/dev/zero of=/large bs=1M count=101", "LayerTooLarge")
 	isDiscarded("mkdir -p /dev/shm/"+strings.Repeat("d/", 1100), "nested more than 1024 deep")
 	e.PatchesClass(`spec: {filesystem: {scratch: [{name: outer, mountPath: /a, sizeLimit: 1Mi},
   {name: inner, mountPath: /a/b/c, sizeLimit: 1Mi}]}}`)

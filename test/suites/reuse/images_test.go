@@ -53,6 +53,27 @@ func changesImages(e actor.Evaluator) {
 	e.T.Logf("%d claims took %d restarts", len(turns)+1, restarts)
 }
 
+func pausesImageChanges(e actor.Evaluator) {
+	e.Inits("--reuse --pool 1")
+	allowsOnePod(e)
+	e.KeepsAfter("true")
+	e.Does(`kubectl apply -n $NS -f - <<<'{apiVersion: v1, kind: LimitRange, metadata: {name: least},
+		spec: {limits: [{type: Container, min: {cpu: 50m}}]}}'`)
+	for _, image := range []string{framework.AppImage, framework.ReportsImage, framework.AppImage} {
+		followsInImage(e, image, "true")
+	}
+	assert.Regexp(e.T, "Reuse: +use 1 of .*image changes are paused.*minimum cpu",
+		e.Prints("kubectl sandbox why -n $NS $1", e.Does(onlyClaim)))
+	assert.Regexp(e.T, `REUSES\n.* 0$`, e.Does("kubectl get sbx -n $NS -o wide"), "four claims in four pods")
+
+	followsInImage(e, framework.DebianImage, "true")
+	assert.LessOrEqual(e.T, strings.Count(e.Does(discards), "ImageNotChanged"), 3)
+	pod := e.Does(onlyPod)
+	followsInImage(e, framework.DebianImage, "true")
+	assert.Equal(e.T, pod, e.Does(onlyPod), "it is still reused for its own image")
+	e.Does(endClaims + "; kubectl wait sbp -n $NS --all --for=condition=ImageChangeUnavailable --timeout=2m")
+}
+
 func looksLikeANewPodOfTheImage(e actor.Evaluator) {
 	e.Inits("--reuse --snapshots")
 	e.AllowsMirror()

@@ -28,6 +28,10 @@ func TestReuse(t *testing.T) {
 			"full root leaves nothing":       cleansUpAfterFullRoot,
 			"a plain user leaves nothing":    cleansUpAfterAUser,
 			"what cannot be cleaned":         discardsWhatItCannotClean,
+			"servers in turn":                freesThePortsOfServers,
+			"a small layer":                  keepsAPodWithASmallLayer,
+			"somebody else's resize":         discardsAResizedPod,
+			"refused image changes":          pausesImageChanges,
 			"every kind of claim in turn":    servesEveryKindOfClaim,
 			"other images":                   changesImages,
 			"another image's view":           looksLikeANewPodOfTheImage,
@@ -129,6 +133,14 @@ func fallsBackToNewPods(e actor.Evaluator) {
 	assert.Regexp(e.T, "(?s)Reuse: +unavailable.*Discarded: .*NotRestarted.*minimum memory",
 		e.Prints("kubectl sandbox why -n $NS $1", claim))
 	e.Does(endClaims + "; kubectl wait sbp -n $NS --all --for=condition=ReuseUnavailable --timeout=2m")
+}
+
+func discardsAResizedPod(e actor.Evaluator) {
+	initsBusybox(e, "--pool 1")
+	e.Sees("PoolFull", "kubectl get sbp -n $NS -o jsonpath={..reason}")
+	const patch = "spec: {containers: [{name: sandbox, resources: {limits: {memory: 128Mi}}}]}"
+	e.Does(`kubectl patch pod -n $NS $1 --subresource=resize -p "$2"`, e.Does(onlyPod), patch)
+	e.Sees("somebody has changed its limits", discards)
 }
 
 func changesNothingElse(e actor.Evaluator) {

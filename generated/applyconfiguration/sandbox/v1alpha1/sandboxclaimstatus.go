@@ -27,7 +27,7 @@ type SandboxClaimStatusApplyConfiguration struct {
 	SandboxName *string `json:"sandboxName,omitempty"`
 	// sandboxUID distinguishes that Sandbox from an earlier one of the same name.
 	SandboxUID *types.UID `json:"sandboxUID,omitempty"`
-	// reuses is how many earlier claims have used that Sandbox. It is zero unless the class has reuse.
+	// reuses is how many earlier claims have used that Sandbox's current pod. It is zero unless the class has reuse.
 	Reuses *int32 `json:"reuses,omitempty"`
 	// groupUID identifies the group of spec.settings.group, once that has been admitted. From then on, the claim ends
 	// when any other member does.

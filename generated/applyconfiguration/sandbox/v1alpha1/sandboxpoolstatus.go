@@ -23,7 +23,7 @@ type SandboxPoolStatusApplyConfiguration struct {
 	// selector selects the pods of the pool's Sandboxes, including those that have since been bound to claims.
 	Selector *string `json:"selector,omitempty"`
 	// conditions include Ready, which explains what the pool is waiting for while it has too few free Sandboxes,
-	// Stalled and ReuseUnavailable.
+	// Stalled, ReuseUnavailable and ImageChangeUnavailable.
 	Conditions []v1.ConditionApplyConfiguration `json:"conditions,omitempty"`
 	// observedGeneration is the generation that the conditions describe; 0 until the server has looked at the pool.
 	ObservedGeneration *int64 `json:"observedGeneration,omitempty"`

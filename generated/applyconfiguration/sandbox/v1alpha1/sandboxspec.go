@@ -36,7 +36,8 @@ type SandboxSpecApplyConfiguration struct {
 	// claimRef names the claim that the Sandbox is bound to, and is unset while the Sandbox is free. Unless the class
 	// has reuse, it is set once and never changed or cleared, so a used sandbox never goes to another claim.
 	ClaimRef *ClaimReferenceApplyConfiguration `json:"claimRef,omitempty"`
-	// reuses is how many earlier claims have used the Sandbox. It grows by one in the write that clears claimRef.
+	// reuses is how many earlier claims have used the Sandbox, in any of its pods. It grows by one in the write that
+	// clears claimRef.
 	Reuses *int32 `json:"reuses,omitempty"`
 	// group is set if the Sandbox is a member of a group.
 	Group *GroupMembershipApplyConfiguration `json:"group,omitempty"`

@@ -51,7 +51,7 @@ type SandboxStatusApplyConfiguration struct {
 	// lastDisruption is the most recent loss of its processes or files since it was bound to its claim.
 	LastDisruption *DisruptionApplyConfiguration `json:"lastDisruption,omitempty"`
 	// conditions include Ready, EgressResolved, IsolationWeakened and InsecureEgressTestHosts, which are copied to the claim, and
-	// PodUnconfirmed and ReuseUnavailable, which are not.
+	// PodUnconfirmed, ReuseUnavailable and ImageChangeUnavailable, which are not.
 	Conditions []metav1.ConditionApplyConfiguration `json:"conditions,omitempty"`
 }
 

@@ -16,6 +16,8 @@ import (
 type SandboxUseApplyConfiguration struct {
 	// number is the Sandbox's spec.reuses at the time. If it is lower now, the container is an earlier claim's.
 	Number *int32 `json:"number,omitempty"`
+	// firstNumber is the number of its pod's first use. It is zero unless that pod has replaced a used one.
+	FirstNumber *int32 `json:"firstNumber,omitempty"`
 	// podUID is the UID of its pod.
 	PodUID *types.UID `json:"podUID,omitempty"`
 	// containerID is the ID that the kubelet reports for it.
@@ -28,6 +30,10 @@ type SandboxUseApplyConfiguration struct {
 	MemoryRequest *int64 `json:"memoryRequest,omitempty"`
 	// cpuRequest is its CPU request in millicores. The server lowers that by one with each change of the image.
 	CPURequest *int64 `json:"cpuRequest,omitempty"`
+	// memoryLimit is the memory limit of its pod's first container, in bytes. A pod whose limits change is not reused.
+	MemoryLimit *int64 `json:"memoryLimit,omitempty"`
+	// cpuLimit is the CPU limit of its pod's first container, in millicores.
+	CPULimit *int64 `json:"cpuLimit,omitempty"`
 	// keyID names the server's key from which the secret ID of the use is derived.
 	KeyID *string `json:"keyID,omitempty"`
 	// original describes the new pod's volumes and files in /etc, in a format that only its tool server reads. It is
@@ -46,6 +52,14 @@ func SandboxUse() *SandboxUseApplyConfiguration {
 // If called multiple times, the Number field is set to the value of the last call.
 func (b *SandboxUseApplyConfiguration) WithNumber(value int32) *SandboxUseApplyConfiguration {
 	b.Number = &value
+	return b
+}
+
+// WithFirstNumber sets the FirstNumber field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the FirstNumber field is set to the value of the last call.
+func (b *SandboxUseApplyConfiguration) WithFirstNumber(value int32) *SandboxUseApplyConfiguration {
+	b.FirstNumber = &value
 	return b
 }
 
@@ -94,6 +108,22 @@ func (b *SandboxUseApplyConfiguration) WithMemoryRequest(value int64) *SandboxUs
 // If called multiple times, the CPURequest field is set to the value of the last call.
 func (b *SandboxUseApplyConfiguration) WithCPURequest(value int64) *SandboxUseApplyConfiguration {
 	b.CPURequest = &value
+	return b
+}
+
+// WithMemoryLimit sets the MemoryLimit field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the MemoryLimit field is set to the value of the last call.
+func (b *SandboxUseApplyConfiguration) WithMemoryLimit(value int64) *SandboxUseApplyConfiguration {
+	b.MemoryLimit = &value
+	return b
+}
+
+// WithCPULimit sets the CPULimit field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the CPULimit field is set to the value of the last call.
+func (b *SandboxUseApplyConfiguration) WithCPULimit(value int64) *SandboxUseApplyConfiguration {
+	b.CPULimit = &value
 	return b
 }
 

@@ -82,7 +82,7 @@ func (p Pod) Restore(ctx context.Context, recorded string, otherImage bool) erro
 	if err := json.Unmarshal([]byte(recorded), &state); err != nil {
 		return err
 	}
-	if err := checkPorts(p.Port); err != nil {
+	if err := freePorts(ctx, p.Port); err != nil {
 		return err
 	}
 	if err := removeIPC(); err != nil {

@@ -1,6 +1,6 @@
 //go:build !linux
 
-package metrics
+package diskuse
 
 import "time"
 

@@ -1,0 +1,82 @@
+// Package diskuse adds up the space that files take, as the kubelet does.
+package diskuse
+
+import (
+	"math"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// blockSize is the unit of Stat_t.Blocks.
+const blockSize = 512
+
+// OfFolder returns the bytes in a folder, or nil if it cannot be found.
+func OfFolder(path string) *int64 { return measure(path, time.Time{}, math.MaxInt64) }
+
+// OfLayer returns the bytes in the upper layer of a container's root, or nil unless that is an overlay. It stops
+// counting once it has found more than enough.
+//
+// A write copies all folders above its file to that layer, so a folder that has not changed since the layer was
+// created has only the image's files, and is not read.
+func OfLayer(path string, enough int64) *int64 {
+	created, isOverlay := overlayCreated(path)
+	if !isOverlay {
+		return nil
+	}
+	return measure(path, created, enough)
+}
+
+func measure(path string, since time.Time, enough int64) *int64 {
+	w := walk{since: since, enough: enough}
+	if unix.Stat(path, &w.root) != nil {
+		return nil
+	}
+	w.addContent(path)
+	return new(w.total)
+}
+
+// walk adds up what is on the device of root, and has changed since a time.
+type walk struct {
+	root          unix.Stat_t
+	since         time.Time
+	total, enough int64
+}
+
+// addContent adds the space that a folder's content takes. It leaves out what it cannot read. Unlike
+// filepath.WalkDir, it never holds all names of a folder in memory.
+func (w *walk) addContent(path string) {
+	folder, err := os.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
+	if err != nil {
+		return
+	}
+	defer func() { _ = folder.Close() }()
+	for err == nil && w.total <= w.enough {
+		var names []string
+		names, err = folder.Readdirnames(256)
+		for _, name := range names {
+			w.add(filepath.Join(path, name))
+		}
+	}
+}
+
+func (w *walk) add(path string) {
+	var stat unix.Stat_t
+	if unix.Lstat(path, &stat) != nil || time.Unix(stat.Ctim.Unix()).Before(w.since) {
+		return
+	}
+	isFolder := stat.Mode&unix.S_IFMT == unix.S_IFDIR
+	if stat.Dev != w.root.Dev && (isFolder || w.since.IsZero()) { // a file of an overlay may report its layer's device
+		return
+	}
+	size := stat.Blocks * blockSize
+	if isFolder {
+		w.total += size
+		w.addContent(path)
+		return
+	}
+	w.total += size / max(int64(stat.Nlink), 1) // each hard link counts for its share
+}
