@@ -43,8 +43,9 @@ type eventStream struct {
 	keepAlive time.Duration
 
 	mu       sync.Mutex
-	timer    *time.Timer // for the first flush, and then for keep-alives; nil before the start and after the end
+	timer    *time.Timer // for the first flush, and then for keep-alives; nil before the start
 	flushing bool
+	over     bool // nothing but the last envelope may follow
 }
 
 func newEventStream(w http.ResponseWriter, keepAlive time.Duration) *eventStream {
@@ -62,7 +63,7 @@ func (s *eventStream) start(pid int) {
 func (s *eventStream) tick() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.timer == nil {
+	if s.over {
 		return
 	}
 	if s.flushing {
@@ -76,7 +77,8 @@ func (s *eventStream) send(event processEvent) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.write(0, processResponse{event})
-	if s.flushing && event.End == nil { // the end of the stream follows at once
+	s.over = event.End != nil
+	if s.flushing && !s.over { // the end of the stream follows at once
 		s.flush()
 	}
 }
@@ -85,10 +87,10 @@ func (s *eventStream) send(event processEvent) {
 func (s *eventStream) end(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.over = true
 	started := s.timer != nil
 	if started {
 		s.timer.Stop()
-		s.timer = nil
 	}
 	var last any = empty{}
 	if err != nil {

@@ -57,3 +57,15 @@ func TestEventStream_ALongCommand_IsFlushedAtEachEvent_AndKeptAliveInSilence(t *
 		assert.Equal(t, 1, keepAlives)
 	})
 }
+
+func TestEventStream_AfterTheEndEvent_SendsNoKeepAlive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		answer := httptest.NewRecorder()
+		events := newEventStream(answer, maxKeepAlive)
+		events.start(7)
+		events.send(processEvent{End: &endEvent{}})
+		<-time.After(2 * maxKeepAlive)
+		events.end(nil)
+		assert.NotContains(t, answer.Body.String(), "keepalive")
+	})
+}
