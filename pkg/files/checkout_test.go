@@ -102,6 +102,19 @@ func TestPush_GitCannotReadTheRepository_IsRefused(t *testing.T) {
 	assert.ErrorContains(t, err, ".git/index")
 }
 
+func TestExchange_TheAgentIncludesAnIgnoredFolder_ItsFilesReachTheCheckout(t *testing.T) {
+	f := newFixture(t)
+	f.pushAfter("echo lib/ >.gitignore; put web/app.ts=0; git init -q; git add .gitignore; commit")
+	f.copied("").sh(f.work, "echo '!web/lib/' >>.gitignore; put web/lib/api.ts=1 lib/built=1")
+	f.promote(approval(f.propose(task.Promote{IgnoreFrom: testProject})))
+	f.pulled(f.outside, v1alpha1.ConflictsRefuse)
+	assert.Equal(t, " M .gitignore\n?? web/lib/api.ts\n", f.sh(f.outside, "git status --porcelain -uall"))
+
+	changes, ignored := f.pushAfter("put web/lib/api.ts=2")
+	assert.Equal(t, "Changed web/lib/api.ts", changes)
+	assert.Empty(t, ignored)
+}
+
 func TestExchange_TheAgentMovesATrackedFileThatMatchesARule_BothSidesKeepIt(t *testing.T) {
 	f := newFixture(t)
 	f.pushAfter("put .gitignore='*.csv' test/prices.csv=1 test/run=0; commit")

@@ -16,16 +16,21 @@ import (
 // maxIgnoreFile is the size of the largest .gitignore that counts. A larger one hides nothing.
 const maxIgnoreFile = 1 << 20
 
-// ignorer applies the project's .gitignore files. It never reads the sandbox's, which the agent could edit.
+// ignorer leaves out a path only if the rules match it both without and with the agent's changes to them. So the agent
+// can include a file, but cannot hide one.
 type ignorer struct {
-	matcher *gitignore.Matcher
-	tree    cursor
-	// prefix leads from the root of the tree to the project.
+	projectRules, agentRules *gitignore.Matcher
+
+	tree cursor
+	// prefix leads from the root of the tree to the project. It is empty or ends with a slash.
 	prefix string
+	work   cursor
+	base   *manifest
+	reader reader
 }
 
 // newIgnorer returns nil if nothing is to be ignored.
-func (p *promotion) newIgnorer(ctx context.Context) (*ignorer, error) {
+func (p *planner) newIgnorer(ctx context.Context) (*ignorer, error) {
 	if p.IgnoreFrom == "" || p.Directory == "" {
 		return nil, nil
 	}
@@ -33,21 +38,51 @@ func (p *promotion) newIgnorer(ctx context.Context) (*ignorer, error) {
 	if err != nil {
 		return nil, projectNotWritable(ignore(err, unix.ENOENT))
 	}
-	i := &ignorer{tree: cursor{root: root}, prefix: strings.TrimPrefix(p.Project[len(p.IgnoreFrom):], "/")}
-	r := &reader{}
-	i.matcher = gitignore.New(func(directory string) ([]byte, error) {
-		n, err := i.tree.find(path.Join(directory, ".gitignore"))
-		var content []byte
-		if err == nil && n.Kind == kindFile && n.Size <= maxIgnoreFile { // Git does not follow a link either.
-			content, err = r.content(ctx, &n)
-		}
-		return content, ignore(err, errChanging, unix.EACCES)
+	i := &ignorer{
+		tree: cursor{root: root}, prefix: strings.TrimPrefix(p.Project+"/", p.IgnoreFrom+"/"),
+		work: cursor{root: p.source}, base: p.base,
+	}
+	i.projectRules = gitignore.New(func(directory string) ([]byte, error) {
+		return i.readProjectRules(ctx, path.Join(directory, ".gitignore"))
+	})
+	i.agentRules = gitignore.New(func(directory string) ([]byte, error) {
+		return i.readAgentRules(ctx, path.Join(directory, ".gitignore"))
 	})
 	return i, nil
 }
 
+func (i *ignorer) readProjectRules(ctx context.Context, at string) ([]byte, error) {
+	content, _, err := i.read(ctx, &i.tree, at)
+	return content, ignore(err, errChanging, unix.EACCES)
+}
+
+// readAgentRules returns the sandbox's version of a .gitignore if the agent has added, changed or removed it. Otherwise
+// it returns the project's, which may have gained rules since the copy was made.
+func (i *ignorer) readAgentRules(ctx context.Context, at string) ([]byte, error) {
+	inWork, copied := strings.CutPrefix(at, i.prefix)
+	if !copied {
+		return i.readProjectRules(ctx, at)
+	}
+	content, sum, err := i.read(ctx, &i.work, inWork)
+	unchanged := err == nil && sum == i.base.get(inWork).Sum
+	if unchanged || is(err, errChanging, unix.EACCES) {
+		return i.readProjectRules(ctx, at)
+	}
+	return content, err
+}
+
+// read returns the rules in a .gitignore, and its checksum. A link has no rules, because git does not follow it.
+func (i *ignorer) read(ctx context.Context, in *cursor, at string) (content []byte, sum string, err error) {
+	n, err := in.find(at)
+	if err == nil && n.Kind == kindFile && n.Size <= maxIgnoreFile {
+		content, err = i.reader.content(ctx, &n)
+	}
+	return content, n.Sum, err
+}
+
 func (i *ignorer) close() {
 	if i != nil {
+		i.work.close()
 		i.tree.close()
 		i.tree.root.close()
 	}
@@ -58,11 +93,14 @@ func (i *ignorer) ignores(at string, s state) (bool, error) {
 	if i == nil {
 		return false, nil
 	}
-	at = path.Join(i.prefix, at)
-	matches, err := i.matcher.Ignored(at, s.Kind == kindDir)
+	at = i.prefix + at
+	matches, err := i.projectRules.Ignored(at, s.Kind == kindDir)
+	if matches {
+		matches, err = i.agentRules.Ignored(at, s.Kind == kindDir)
+	}
 	if is(err, gitignore.ErrTooComplex) {
 		return false, refuse(task.ReasonTooLarge,
-			"%v: simplify the project's .gitignore files, or turn off its spec.gitignore", err)
+			"%v: simplify those of the project and the sandbox, or turn off the project's spec.gitignore", err)
 	}
 	if !matches || err != nil {
 		return false, err

@@ -287,7 +287,8 @@ func TestMerge_TheBaseIsMissingOrDamaged_IsAConflict(t *testing.T) {
 func TestIgnore_TheProjectsRulesDecide_AndItsOwnFilesAreNeverIgnored(t *testing.T) {
 	f := newFixture(t).copied(`printf 'node_modules/\n*.pyc\nbuild/\n' >.gitignore; echo '!keep.pyc' >nested; put build/tracked=0 sub/a=0
 		mv nested sub/.gitignore`)
-	f.sh(f.work, `echo hidden >.gitignore; put hidden=1 node_modules/a/b=1 cache/x.pyc=1 sub/keep.pyc=1 build/tracked=1 build/new=1 late.pyc=1
+	f.sh(f.work, `echo hidden >>.gitignore; put hidden=1 node_modules/a/b=1 cache/x.pyc=1
+		put sub/keep.pyc=1 build/tracked=1 build/new=1 late.pyc=1
 		for i in $(seq 1100); do : >node_modules/$i; done`)
 	f.sh(f.project, "put late.pyc=person")
 	const changes = "Conflict late.pyc, Changed .gitignore, Changed build/tracked, Added hidden, Added sub/keep.pyc"
@@ -297,7 +298,7 @@ func TestIgnore_TheProjectsRulesDecide_AndItsOwnFilesAreNeverIgnored(t *testing.
 
 	promoted := f.succeed(task.Promote{IgnoreFrom: testProject, KeepBoth: true})
 	assert.EqualValues(t, 3, promoted.Answer.Ignored)
-	assert.NotRegexp(t, "node_modules|cache|build/new", f.tree(f.project))
+	assert.NotRegexp(t, " (node_modules|cache|build/new)", f.tree(f.project))
 }
 
 func TestIgnore_TheRulesOfAProjectAboveApply(t *testing.T) {
