@@ -3,9 +3,11 @@ package folder
 import (
 	"bytes"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -99,6 +101,61 @@ func TestPush_GitFailsInAnyWay_IsRefused(t *testing.T) {
 		programs.sh(`printf '#!/bin/sh\n` + failure + `' >git; chmod +x git`)
 		_, err := checkout{t, t.TempDir()}.open().NewPush(t.Context())
 		assert.ErrorContains(t, err, "git cannot tell what is ignored", failure)
+	}
+}
+
+// listIn returns the errors of a push and of a pull in a folder below the checkout.
+func (c checkout) listIn(below string) []error {
+	folder := checkout{c.T, c.directory + "/" + below}.open()
+	_, pushErr := folder.NewPush(c.Context())
+	_, pullErr := folder.NewPull(c.Context())
+	return []error{pushErr, pullErr}
+}
+
+func TestExchange_ARepositoryIsDamaged_IsRefusedWithGitsWords(t *testing.T) {
+	for damage, words := range map[string]string{
+		": >.git/HEAD":         "not a gitdir",
+		"rm -r .git/objects":   "not a gitdir",
+		"echo [ >>.git/config": "bad config",
+		"echo bad >.git/index": ".git/index",
+	} {
+		c := checkout{t, t.TempDir()}
+		c.sh("git init -q repo; cd repo; mkdir part; : >part/a; git add .; " + damage)
+		for _, below := range []string{".", "repo", "repo/part"} {
+			for _, err := range c.listIn(below) {
+				assert.ErrorContains(t, err, words, "%s, from %s", damage, below)
+				assert.ErrorContains(t, err, "make git status work", "%s, from %s", damage, below)
+			}
+		}
+	}
+}
+
+func TestExchange_ARepositoryHasAnotherOwner_IsRefusedWithGitsWords(t *testing.T) {
+	c := checkout{t, t.TempDir()}
+	c.sh("git init -q repo")
+	t.Setenv("GIT_TEST_ASSUME_DIFFERENT_OWNER", "1")
+	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
+	t.Setenv("GIT_CONFIG_NOSYSTEM", "1")
+	for _, err := range append(c.listIn("."), c.listIn("repo")...) {
+		assert.ErrorContains(t, err, "safe.directory")
+	}
+}
+
+func TestExchange_GitIsMissing_IsRefusedOnlyWithARepository(t *testing.T) {
+	c := checkout{t, t.TempDir()}
+	c.sh("git init -q repo; mkdir plain repo/part")
+	t.Setenv("PATH", t.TempDir())
+	assert.NoError(t, errors.Join(c.listIn("plain")...))
+	for _, err := range slices.Concat(c.listIn("."), c.listIn("repo"), c.listIn("repo/part")) {
+		assert.ErrorContains(t, err, "install git")
+	}
+}
+
+func TestExchange_ADotGitIsNotARepository_Works(t *testing.T) {
+	for _, script := range []string{"mkdir .git", "echo 'gitdir: gone' >.git", "echo text >.git", "ln -s gone .git"} {
+		c := checkout{t, t.TempDir()}
+		c.sh("mkdir sub; cd sub; " + script)
+		assert.NoError(t, errors.Join(append(c.listIn("."), c.listIn("sub")...)...), script)
 	}
 }
 

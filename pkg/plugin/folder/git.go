@@ -5,18 +5,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"os/exec"
 	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/gitignore"
 )
 
 // repository knows what git ignores in the folder, or in a repository inside it, such as a submodule. As in git, the
-// rules of one do not reach into another. Without git, only .gitignore files count, and nothing is tracked.
+// rules of one do not reach into another. Outside a repository, only .gitignore files count, and nothing is tracked.
 //
 // Its methods take and return paths that are relative to the folder.
 type repository struct {
@@ -29,14 +32,58 @@ type repository struct {
 	ignored map[string]bool
 }
 
-// isRepository reports whether a directory has a .git that git accepts.
-func (f *Folder) isRepository(ctx context.Context, directory string) bool {
-	name := path.Join(directory, ".git")
-	if _, err := f.root.Lstat(name); err != nil {
-		return false
+// isRepository reports whether a directory has a .git that git accepts. It fails if git cannot read one, because a push
+// would then send the files that only git knows to be ignored.
+func isRepository(ctx context.Context, directory string) (bool, error) {
+	dotGit := filepath.Join(directory, ".git")
+	if !mayExist(dotGit) {
+		return false, nil
 	}
-	git := exec.CommandContext(ctx, "git", "rev-parse", "--resolve-git-dir", filepath.Join(f.root.Name(), name))
-	return git.Run() == nil
+	git := exec.CommandContext(ctx, "git", "rev-parse", "--resolve-git-dir", dotGit)
+	git.Env = append(git.Environ(), "LC_ALL=C")
+	out, err := git.CombinedOutput()
+	if err == nil || ctx.Err() != nil {
+		return err == nil, ctx.Err()
+	}
+	// Git has the same words for a repository that has lost a part, such as HEAD, as for an empty directory.
+	hasData := mayExist(filepath.Join(dotGit, "objects")) || mayExist(filepath.Join(dotGit, "index"))
+	if noRepository.Match(out) && !hasData {
+		return false, nil
+	}
+	return false, gitError(directory, string(out), err)
+}
+
+func mayExist(name string) bool {
+	_, err := os.Lstat(name)
+	return !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR)
+}
+
+// checkRepository fails if git cannot read the repository that the folder is in. Git would silently pass over it.
+func (f *Folder) checkRepository(ctx context.Context) error {
+	directory, err := filepath.Abs(f.root.Name())
+	if err == nil {
+		directory, err = filepath.EvalSymlinks(directory)
+	}
+	if err != nil {
+		return err
+	}
+	for {
+		found, err := isRepository(ctx, directory)
+		parent := filepath.Dir(directory)
+		if found || err != nil || parent == directory {
+			return err
+		}
+		directory = parent
+	}
+}
+
+func gitError(directory, printed string, err error) error {
+	remedy := "make git status work there"
+	if errors.Is(err, exec.ErrNotFound) {
+		remedy = "install git"
+	}
+	return fmt.Errorf("git cannot tell what is ignored in %q (%q): %s, and try again",
+		directory, cmp.Or(strings.TrimSpace(printed), err.Error()), remedy)
 }
 
 func (f *Folder) openRepository(ctx context.Context, top string) (*repository, error) {
@@ -63,7 +110,8 @@ func (f *Folder) openRepository(ctx context.Context, top string) (*repository, e
 
 // isIgnoredFromAbove reports whether the folder is in a repository that wants none of it, as in a home directory.
 func (r *repository) isIgnoredFromAbove(ctx context.Context) bool {
-	if r.folder.isRepository(ctx, r.top) || len(r.tracked) > 0 {
+	own, err := isRepository(ctx, filepath.Join(r.folder.root.Name(), r.top))
+	if own || err != nil || len(r.tracked) > 0 {
 		return false
 	}
 	matches, err := r.checkIgnore(ctx, []string{r.top})
@@ -125,7 +173,7 @@ func (r *repository) join(paths []string, terminator string) string {
 }
 
 var (
-	noRepository = regexp.MustCompile(`(?i)not a git repository|invalid gitfile`)
+	noRepository = regexp.MustCompile(`(?i)not a git repository|not a gitdir|invalid gitfile`)
 	// outerVariable matches what git sets for a hook, and what would lead it back to the outer repository.
 	outerVariable = regexp.MustCompile(`^GIT_(DIR|WORK_TREE|INDEX_FILE|COMMON_DIR)=`)
 )
@@ -145,8 +193,7 @@ func (r *repository) git(ctx context.Context, input string, args ...string) (map
 	out, err := git.Output()
 	failed := err != nil && !errors.Is(err, exec.ErrNotFound) && git.ProcessState.ExitCode() != exitNoMatch
 	if failed && ctx.Err() == nil && !noRepository.MatchString(stderr.String()) {
-		return nil, fmt.Errorf("git cannot tell what is ignored in %q (%q): make git status work there, and try again",
-			git.Dir, cmp.Or(strings.TrimSpace(stderr.String()), err.Error()))
+		return nil, gitError(git.Dir, stderr.String(), err)
 	}
 	paths := map[string]bool{}
 	for at := range strings.SplitSeq(string(out), "\x00") {

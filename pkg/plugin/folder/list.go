@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"maps"
 	"path"
+	"path/filepath"
 	"slices"
 	"unicode/utf8"
 
@@ -24,6 +25,9 @@ type listing struct {
 }
 
 func (f *Folder) list(ctx context.Context) (*listing, error) {
+	if err := f.checkRepository(ctx); err != nil {
+		return nil, err
+	}
 	l := &listing{Folder: f, found: map[string]bool{}, repositories: map[string]*repository{}}
 	return l, fs.WalkDir(f.root.FS(), ".", func(at string, entry fs.DirEntry, err error) error {
 		leftOut := isPrivate(at)
@@ -37,15 +41,25 @@ func (f *Folder) list(ctx context.Context) (*listing, error) {
 			return fs.SkipDir
 		case !leftOut && !utf8.ValidString(at):
 			return fmt.Errorf("the name %q is not UTF-8: rename it, or list it in .gitignore", at)
-		case at == "." || entry.IsDir() && f.isRepository(ctx, at):
-			l.repositories[at], err = f.openRepository(ctx, at)
-			return err
-		case leftOut || entry.IsDir():
+		case entry.IsDir():
+			return cmp.Or(l.addRepository(ctx, at), ctx.Err())
+		case leftOut:
 			return ctx.Err()
 		}
 		l.found[at] = true
 		return nil
 	})
+}
+
+// addRepository opens the repository at a directory, if it has one or is the folder itself.
+func (l *listing) addRepository(ctx context.Context, at string) (err error) {
+	if at != "." {
+		if found, err := isRepository(ctx, filepath.Join(l.root.Name(), at)); !found {
+			return err
+		}
+	}
+	l.repositories[at], err = l.openRepository(ctx, at)
+	return err
 }
 
 // describeAll reads the files and links that were found.
