@@ -74,11 +74,19 @@ func (f Facts) summary() string {
 	case status.Phase == "":
 		return "New: the server has not processed it yet"
 	case lifecycle.WaitsForPlace(f.Claim) && f.Runtime != nil:
-		return fmt.Sprintf("Queued, number %d in line: AgentRuntime %s has as many sandboxes as its maxConcurrent of %d allows.%s",
-			lifecycle.PlaceInQueue(f.Claim, f.Siblings), f.Runtime.Name, f.Runtime.MaxConcurrent(), f.nextPlace())
+		return fmt.Sprintf("Queued, number %d in line: %s.%s",
+			lifecycle.PlaceInQueue(f.Claim, f.Siblings), f.queueCause(), f.nextPlace())
 	default:
 		return fmt.Sprintf("%s (%s): %s", status.Phase, f.reason(), v1alpha1.ReadyCondition(status.Conditions).Message)
 	}
+}
+
+func (f Facts) queueCause() string {
+	if lifecycle.WaitsWithGroup(f.Claim, f.Siblings) {
+		return v1alpha1.ReadyCondition(f.Claim.Status.Conditions).Message
+	}
+	return fmt.Sprintf("AgentRuntime %s has as many sandboxes as its maxConcurrent of %d allows",
+		f.Runtime.Name, f.Runtime.MaxConcurrent())
 }
 
 // nextPlace says when the first of the runtime's Bound claims ends; nothing if none will.

@@ -37,6 +37,11 @@ func event(kind, message string, seconds time.Duration) corev1.Event {
 	return corev1.Event{Type: kind, Reason: "Why", Message: message, LastTimestamp: metav1.Time{Time: now.Add(-seconds * time.Second)}}
 }
 
+func inGroup(c *v1alpha1.SandboxClaim) *v1alpha1.SandboxClaim {
+	c.Spec.Settings = &v1alpha1.SandboxSettings{Group: &v1alpha1.SandboxGroup{}}
+	return c
+}
+
 func TestClaim_NamesTheCause_AndWhatToDo(t *testing.T) {
 	const queued, pending, failed, bound = v1alpha1.PhaseQueued, v1alpha1.PhasePending, v1alpha1.PhaseFailed, v1alpha1.PhaseBound
 	const ceiling, noClass = v1alpha1.ReasonCeilingReached, v1alpha1.ReasonClassNotFound
@@ -50,6 +55,15 @@ func TestClaim_NamesTheCause_AndWhatToDo(t *testing.T) {
 			f.Siblings = []v1alpha1.SandboxClaim{*f.Claim, *claim(queued, ceiling, 29), *claim(queued, ceiling, 1),
 				*claim(queued, v1alpha1.ReasonSessionLimit, 9), *claim(bound, "", 26), *claim(bound, "", 1)}
 		}, "number 2 in line: .* maxConcurrent of 10 allows. The next one ends in 4m,", "maxConcurrent of AgentRuntime my-agent"},
+		"queued behind a group": {facts(queued, ceiling), func(f *Facts) {
+			f.Siblings = []v1alpha1.SandboxClaim{*f.Claim, *inGroup(claim(queued, ceiling, 29))}
+		}, `^Queued, number 2 in line: its own words\.$`, "maxConcurrent"},
+		"queued before a group": {facts(queued, ceiling), func(f *Facts) {
+			f.Siblings = []v1alpha1.SandboxClaim{*f.Claim, *inGroup(claim(queued, ceiling, 1))}
+		}, "number 1 in line: .* has as many sandboxes", "maxConcurrent"},
+		"queued in a group": {facts(queued, ceiling), func(f *Facts) {
+			inGroup(f.Claim)
+		}, `^Queued, number 1 in line: its own words\.$`, "maxConcurrent"},
 		"queued, the runtime cannot be read": {facts(queued, ceiling), func(f *Facts) { f.Runtime = nil }, `^Queued \(CeilingReached\): its own words$`, "maxConcurrent"},
 		"unschedulable":                      {facts(pending, v1alpha1.ReasonUnschedulable), asIs, "its own words", `SandboxClass python.\n.*kubectl delete sbx box -n agents$`},
 		"crashing":                           {facts(pending, v1alpha1.ReasonCrashLoopBackOff), asIs, "CrashLoopBackOff", "kubectl sandbox logs a -n agents"},

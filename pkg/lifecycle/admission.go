@@ -53,9 +53,7 @@ func waitsFor(limit Limit, claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.
 	if limit == LimitConcurrent {
 		message = fmt.Sprintf("AgentRuntime %s/%s has reached its spec.sandbox.maxConcurrent of %d: waiting for a sandbox to end, oldest claim first",
 			claim.Namespace, claim.RuntimeName(), runtime.MaxConcurrent())
-	}
-	if group := claim.Group(); limit == LimitConcurrent && group != nil {
-		message += fmt.Sprintf(". Its group needs capacity for %d at once", len(group.Members))
+		message += groupNeeds(claim)
 	}
 	return queued(queuedReasons[limit], message)
 }

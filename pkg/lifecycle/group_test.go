@@ -76,6 +76,35 @@ func TestPlaces_AGroupGetsAllItsCapacityOrNone(t *testing.T) {
 	}
 }
 
+func TestPlaces_AClaimWaitsBehindAGroup_ItsMessageSaysSo(t *testing.T) {
+	late, running := claimList{waiter("late", 9)}, claimList{holder("x")}
+	full := claimList{holder("x"), holder("y"), holder("z")}
+	for name, tt := range map[string]struct {
+		claims []claimList
+		behind string
+	}{
+		"capacity is free":        {[]claimList{running, trio("a", 0, 1, 20), late}, "late"},
+		"none is free":            {[]claimList{full, trio("a", 0, 1, 2), late}, "late"},
+		"another group":           {[]claimList{running, trio("a", 0, 2, 4), trio("b", 1, 3, 5)}, "b0 b1 b2"},
+		"the group is later":      {[]claimList{full, late, trio("a", 10, 11, 12)}, ""},
+		"the group is admitted":   {[]claimList{trio("a", 0, 1, 2), late}, ""},
+		"the group is incomplete": {[]claimList{full, trio("a", 0, 1), late}, ""},
+	} {
+		var behind []string
+		for _, placement := range decideWithGroups(3, tt.claims...) {
+			message := placement.Verdict.Message
+			if !strings.Contains(message, "behind a group") {
+				continue
+			}
+			behind = append(behind, string(placement.Claim.UID))
+			assert.Equal(t, v1alpha1.ReasonCeilingReached, placement.Verdict.Reason, name)
+			assert.Contains(t, message, "spec.sandbox.maxConcurrent of 3", name)
+			assert.Equal(t, placement.Claim.Group() != nil, strings.Contains(message, "Its group needs"), name)
+		}
+		assert.Equal(t, tt.behind, strings.Join(behind, " "), name)
+	}
+}
+
 func TestPlaces_AMember_HasItsGroupsUID_AndIsNeitherReusedNorSuspended(t *testing.T) {
 	g := started(trio("a", 0, 1, 2), 2)
 	spec := decideWithGroups(3, g)[0].Create

@@ -2,12 +2,14 @@ package lifecycle
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/types"
 
+	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/groups"
 )
@@ -101,4 +103,28 @@ func (p Places) decideGroup(g *queuedGroup, session *sessions, room int) map[typ
 		decided[claim.UID] = placement
 	}
 	return decided
+}
+
+// waitsBehindGroup explains why a claim waits although the runtime may have free capacity. The group may be another
+// caller's, so the message has neither its session nor its size.
+func waitsBehindGroup(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime) Verdict {
+	message := fmt.Sprintf("waiting behind a group in the queue of AgentRuntime %s/%s, which keeps free capacity for "+
+		"that group until all its members fit in the spec.sandbox.maxConcurrent of %d",
+		claim.Namespace, claim.RuntimeName(), runtime.MaxConcurrent())
+	return queued(v1alpha1.ReasonCeilingReached, message+groupNeeds(claim))
+}
+
+// groupNeeds returns the sentence that ends the message of a member that waits for capacity; empty for other claims.
+func groupNeeds(claim *v1alpha1.SandboxClaim) string {
+	if claim.Group() == nil {
+		return ""
+	}
+	return fmt.Sprintf(". Its group needs capacity for %d at once", len(claim.Group().Members))
+}
+
+// WaitsWithGroup reports whether a queued claim is in a group or behind one. Its runtime may then have free capacity.
+func WaitsWithGroup(claim *v1alpha1.SandboxClaim, ofRuntime []v1alpha1.SandboxClaim) bool {
+	return claim.Group() != nil || slices.ContainsFunc(ofRuntime, func(other v1alpha1.SandboxClaim) bool {
+		return other.Group() != nil && WaitsForPlace(&other) && comesBefore(&other, claim) < 0
+	})
 }

@@ -171,7 +171,8 @@ func (p Places) Decide() Decision {
 		out.Delete = append(out.Delete, free.dropUsed()...)
 	}
 	p.unblock(bound, free, &out)
-	lacking := 0 // places, for claims
+	var groupAhead *queuedGroup // the first that waits for capacity
+	lacking := 0                // places, for claims
 	for _, claim := range waiting {
 		placement := Placement{Claim: claim, Sandbox: bound[claim.UID], Verdict: creating()}
 		available := room
@@ -194,6 +195,10 @@ func (p Places) Decide() Decision {
 			room--
 		}
 		if placement.Verdict.Reason == v1alpha1.ReasonCeilingReached && !placement.reserves {
+			groupAhead = cmp.Or(groupAhead, groupOf[claim.UID])
+			if groupAhead != groupOf[claim.UID] {
+				placement.Verdict = waitsBehindGroup(claim, p.Runtime)
+			}
 			lacking++
 			if lacking > room+ending+len(out.Delete) { // or later claims could pass a reused pod on for ever
 				out.Delete = append(out.Delete, free.dropUsed()...)
