@@ -93,6 +93,13 @@ func TestJavaScript_KeepsItsState_AndReturnsTheLastValue(t *testing.T) {
 	assert.Contains(t, js.run(`"x".repeat(9 << 20)`).stderr, "the limit is 8 MiB")
 }
 
+func TestJavaScript_AServer_AnswersBetweenCalls(t *testing.T) {
+	js := speaking(t, "javascript")
+	port := js.succeed(`const server = require("net").createServer((socket) => socket.end("hello"))
+await require("events").once(server.listen(0, "127.0.0.1"), "listening"); server.address().port`)
+	assert.Equal(t, "hello", js.readFrom(port))
+}
+
 func TestJavaScript_APackageThatWasMissing_IsFoundOnceItIsInstalled(t *testing.T) {
 	js := speaking(t, "javascript")
 	uses := []string{`require("late")`, `import late from "late"; late`}

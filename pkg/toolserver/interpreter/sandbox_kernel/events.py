@@ -37,6 +37,8 @@ class Events:
         self.pid = os.getpid()
         self.lock = threading.Lock()
         self.running = False
+        # Between executions nobody reads events. They would fill the pipe, and count as those of the next code.
+        self.discarding = False
         self.writing = False
         self.interrupted = False
 
@@ -50,7 +52,7 @@ class Events:
         self.write(json.dumps(event, allow_nan=False))
 
     def write(self, line: str) -> None:
-        if os.getpid() != self.pid:  # a child that the code has forked
+        if self.discarding or os.getpid() != self.pid:  # the code may have forked
             return
         on_main_thread = threading.current_thread() is threading.main_thread()
         self.writing = self.writing or on_main_thread

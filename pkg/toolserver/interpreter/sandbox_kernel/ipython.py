@@ -5,6 +5,7 @@ from __future__ import annotations
 import importlib
 
 from . import e2b, results, shell
+from .eventloop import event_loop
 from .events import events
 
 
@@ -26,7 +27,8 @@ class Runner:
             return bundle, metadata
 
         def show_traceback(_kind: object, error: BaseException, lines: list[str]) -> None:
-            events.error(error, ["\n".join(lines)])
+            if not event_loop.in_abandoned_task():
+                events.error(error, ["\n".join(lines)])
 
         def system(cmd: str) -> None:
             """IPython's own would catch an interrupt, and go on with the next line."""
@@ -43,6 +45,8 @@ class Runner:
         ipython.show_usage_error = lambda error: events.error(error, [f"UsageError: {error}"])
         ipython.InteractiveTB.set_mode("Plain")
         ipython.system = system
+        ipython.loop_runner = event_loop.wait_for
+        ipython.loop_runner_map["asyncio"] = (event_loop.wait_for, True)  # for %autoawait
         ipython.register_magic_function(lambda _line: None, "line", "matplotlib")  # figures are always shown
         self.ipython = ipython
 

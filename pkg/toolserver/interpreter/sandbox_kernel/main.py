@@ -14,6 +14,7 @@ from contextlib import contextmanager, suppress
 from typing import Any
 
 from . import e2b, imports, ipython, plain, results, syntax
+from .eventloop import allow_create_task_without_await, event_loop
 from .events import events
 
 
@@ -73,6 +74,7 @@ def execute(run: Callable[[str, int], None], sites: imports.Sites, request: dict
             events.emit(type="number_of_executions", execution_count=count)
             os.environ.update(variables)
             sites.refresh_all()
+            event_loop.make_current()
             try:
                 run(syntax.dedent(request["code"]), count)
             finally:
@@ -104,6 +106,7 @@ def serve(requests: Iterable[bytes]) -> None:
     sys.modules["sandbox_kernel.bootstrap"] = sys.modules["__main__"]  # the runner replaces it
     imports.patch("matplotlib.pyplot", replace_show)
     imports.patch("multiprocessing.context", fork_by_default)
+    allow_create_task_without_await()
     sites = imports.Sites()
     run = choose_runner()
     imports.follow_installations(sites)
@@ -116,3 +119,6 @@ def serve(requests: Iterable[bytes]) -> None:
         if os.getpid() != events.pid:
             os._exit(0)
         events.emit(type="done")
+        events.discarding = True
+        event_loop.run_until_readable(3)  # nothing is buffered, because a request is sent only after the last is done
+        events.discarding = False

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import ast
-import asyncio
 import builtins
 import inspect
 import linecache
@@ -13,6 +12,7 @@ from contextlib import suppress
 from typing import Any
 
 from . import magics, results, shell, syntax
+from .eventloop import event_loop
 
 LINE_MAGICS = {*magics.LINE_MAGICS, "time", "timeit"}
 
@@ -29,7 +29,6 @@ class Runner:
         module = types.ModuleType("__main__")  # so that pickle finds the code's classes
         sys.modules["__main__"] = module
         self.names = vars(module)
-        self.loop: asyncio.AbstractEventLoop | None = None
         vars(builtins).update({"display": results.display, syntax.MAGICS: self.run_line_magic})
 
     def run(self, code: str, count: int) -> None:
@@ -76,17 +75,9 @@ class Runner:
         def evaluate(tree: ast.Module | ast.Expression, mode: str) -> object:
             code = compile(tree, source.name, mode, flags=ast.PyCF_ALLOW_TOP_LEVEL_AWAIT, dont_inherit=True)
             value = eval(code, global_names, local_names)
-            return self.wait_for(value) if code.co_flags & inspect.CO_COROUTINE else value
+            return event_loop.wait_for(value) if code.co_flags & inspect.CO_COROUTINE else value
 
         tree = parse(source)
         last = tree.body.pop() if tree.body and isinstance(tree.body[-1], ast.Expr) else None
         evaluate(tree, "exec")
         return evaluate(ast.Expression(last.value), "eval") if last else None
-
-    def wait_for(self, coroutine: Any) -> object:
-        self.loop = self.loop or asyncio.new_event_loop()
-        task = self.loop.create_task(coroutine)
-        try:
-            return self.loop.run_until_complete(task)
-        finally:
-            task.cancel()
