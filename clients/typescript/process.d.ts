@@ -1,5 +1,5 @@
 /**
- * Starts a process. Its output is followed from the start if there is a callback.
+ * Starts a process. Its output is followed from the start if there is a callback, or if a wait follows at once.
  * @param {any} front @param {string | readonly string[]} cmd
  * @param {{cwd?: string, envs?: Record<string, string>, timeout?: number, stdin?: boolean, pty?: object,
  *   user?: string, maxOutputBytes?: number, signal?: AbortSignal}} options

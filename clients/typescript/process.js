@@ -1,6 +1,6 @@
 // Processes that outlive a call, and terminals.
 import { randomUUID } from "node:crypto";
-import { setTimeout as sleep } from "node:timers/promises";
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { Interrupted, NotReady, ToolError } from "./errors.js";
 import { errorFor, interrupted } from "./gateway.js";
 import { checked, milliseconds, processConfig } from "./options.js";
@@ -33,6 +33,8 @@ export class CommandHandle {
   #end;
   /** @type {{done: Promise<void>, abort: AbortController} | undefined} */
   #following;
+  /** @type {{stream: AsyncGenerator<any, void>, abort?: AbortController} | undefined} */
+  #unread;
 
   /**
    * @param {any} front @param {number} pid
@@ -50,7 +52,10 @@ export class CommandHandle {
     this.pid = pid;
     /** How much output the sandbox had already dropped when this handle asked for it. It keeps the last 512 KiB. */
     this.missedBytes = 0;
-    if (stream) this.#follow(stream, abort).catch(() => {}); // wait reports it
+    if (!stream) return;
+    this.#unread = { stream, abort };
+    if (Object.values(callbacks).some(Boolean)) this.#follow().catch(() => {}); // wait reports it
+    else this.#closeUnread().catch(() => {});
   }
 
   /**
@@ -121,8 +126,17 @@ export class CommandHandle {
     return this.#front.call(service + method, { process: this.#selector, ...fields });
   }
 
-  /** @param {AsyncGenerator<any, void>} [stream] One that is open already, with its abort. */
-  #follow(stream, abort = new AbortController()) {
+  /** Closes the stream that has started the process, unless a wait follows at once. Nobody else would read it. */
+  async #closeUnread() {
+    await nextTurn();
+    const stream = this.#unread?.stream;
+    this.#unread = undefined;
+    await stream?.return();
+  }
+
+  #follow() {
+    const { stream, abort = new AbortController() } = this.#unread ?? {};
+    this.#unread = undefined;
     this.#following = { abort, done: this.#read(stream, abort.signal) };
     return this.#following.done;
   }
@@ -164,7 +178,7 @@ export class CommandHandle {
 }
 
 /**
- * Starts a process. Its output is followed from the start if there is a callback.
+ * Starts a process. Its output is followed from the start if there is a callback, or if a wait follows at once.
  * @param {any} front @param {string | readonly string[]} cmd
  * @param {{cwd?: string, envs?: Record<string, string>, timeout?: number, stdin?: boolean, pty?: object,
  *   user?: string, maxOutputBytes?: number, signal?: AbortSignal}} options
@@ -181,11 +195,7 @@ export async function start(front, cmd, { cwd, envs, timeout, stdin, pty, user, 
   const { value } = await stream.next();
   if (!value) throw interrupted("the stream ended early");
   const { event, notice } = value;
-  if (Object.values(callbacks).some(Boolean)) {
-    return new CommandHandle(front, event.start.pid, { tag, notice, callbacks, stream, abort, maxOutputBytes });
-  }
-  await stream.return();
-  return new CommandHandle(front, event.start.pid, { tag, notice, maxOutputBytes });
+  return new CommandHandle(front, event.start.pid, { tag, notice, callbacks, stream, abort, maxOutputBytes });
 }
 
 /**

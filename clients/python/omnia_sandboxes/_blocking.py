@@ -42,6 +42,10 @@ class _Caller:
             self.interrupted = True
             self._cancel()
 
+    def forget_call(self) -> None:
+        """A connection keeps the context of the call that has opened it, which must not keep the result alive."""
+        self._cancel = lambda: None
+
 
 _CALLER: ContextVar[_Caller] = ContextVar("caller")
 _LOOPS: dict[tuple[int, bool], asyncio.AbstractEventLoop] = {}
@@ -95,6 +99,7 @@ def _serve(call: Coroutine[Any, Any, T], loop: asyncio.AbstractEventLoop, jobs: 
         caller.interrupt()
         _serve_cleanup(jobs)
         raise
+    caller.forget_call()
     return task.result()
 
 

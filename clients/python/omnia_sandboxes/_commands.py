@@ -93,7 +93,7 @@ class AsyncCommands:
         handle = AsyncCommandHandle(process)
         try:
             if background:
-                stream.close()  # A stream that nobody reads would stop the process, and so the writing of its input.
+                process.read_ahead(stream)
                 await _feed(handle, data)
                 return handle
             # Without a time limit it may run for days, so it has to outlast a broken connection.
@@ -121,7 +121,7 @@ class AsyncPty:
         """Starts a command in a new terminal, by default the class's shell. See Pty.create."""
         request = _request(cmd or ["", "-i"], cwd, {"TERM": "xterm-256color", **(envs or {})}, timeout)
         process, stream = await _start(self._front, {**request, "pty": {"size": {"rows": rows, "cols": cols}}}, user)
-        stream.close()
+        process.read_ahead(stream)
         return AsyncCommandHandle(process)
 
 

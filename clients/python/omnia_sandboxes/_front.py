@@ -52,6 +52,7 @@ class Stream:
         self._front = front
         self._response = response
         self.close = response.close
+        self.read_ahead = response.read_ahead
 
     async def next(self, read_error: ReadError = tool_error) -> Any:
         """Returns None at the end."""

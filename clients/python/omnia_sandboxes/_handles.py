@@ -17,7 +17,11 @@ from ._results import CommandResult, FileEvent
 
 
 class CommandHandle:
-    """A process in a sandbox. It runs whether or not anybody waits, but keeps its sandbox in use only during a wait."""
+    """A process in a sandbox. It runs whether or not anybody waits for it.
+
+    It keeps its sandbox in use only while its output is read. That is during a wait, and also before the first wait:
+    as long as the handle exists if run was given a callback, and otherwise for 5 seconds.
+    """
 
     def __init__(
         self, front: Front, pid: int, tag: str | None = None, on_stdout: OnText | None = None,

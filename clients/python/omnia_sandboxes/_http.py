@@ -88,6 +88,14 @@ class Response:
                 return self._take(searched)
         return self._take(end + 1)
 
+    async def read_ahead(self, limit: int) -> bool:
+        """Buffers the body for later reads, and returns False if it exceeds the limit. Cancelling it loses nothing."""
+        with suppress(Interrupted):  # A later read gets the error again.
+            while await self._fill():
+                if len(self._pending) > limit:
+                    return False
+        return True
+
     async def json(self) -> Any:
         while await self._fill():
             pass
@@ -121,8 +129,10 @@ class Response:
     def close(self) -> None:
         """Closes the connection, unless the whole response has arrived and it is back in the pool."""
         if self._response.connection is not None:
-            with suppress(RuntimeError):  # The loop has ended.
+            try:
                 self._loop.call_soon_threadsafe(self._disconnect)
+            except RuntimeError:  # The loop has ended, so aiohttp's destructor must not use it either.
+                self._response._closed = True
 
     def __enter__(self) -> Response:
         return self

@@ -6,6 +6,7 @@ import asyncio
 import base64
 import math
 import time
+import weakref
 from contextlib import closing
 from typing import TYPE_CHECKING
 
@@ -22,6 +23,55 @@ if TYPE_CHECKING:
 SERVICE = "/process.Process/"
 # The pauses before each new attempt to attach. They outlast the restart of a gateway.
 REATTACH_DELAYS = (0, 0.2, 0.5, 1, 2, 4, 8)
+# How much of a new process's stream is buffered for the first wait.
+READ_AHEAD_BYTES = 16 << 20
+# An open stream keeps its sandbox in use, so a process without callbacks is read ahead only for this long.
+READ_AHEAD_SECONDS = 5
+
+
+class ReadAhead:
+    """Buffers the stream that has started a process, because the sandbox drops output while no stream is attached.
+
+    A stream that nobody reads would block the process. So at either limit, or when the event loop ends, the stream is
+    closed and its buffer is discarded.
+    """
+
+    def __init__(self, stream: Stream, seconds: float | None) -> None:
+        self._stream: Stream | None = stream
+        self._loop = asyncio.get_running_loop()
+        self._task = asyncio.create_task(stream.read_ahead(READ_AHEAD_BYTES))
+        # A program may close its loop without waiting for the process.
+        self._task._log_destroy_pending = False  # type: ignore[attr-defined]
+        self._task.add_done_callback(self._close_if_incomplete)
+        if seconds is not None:
+            self._loop.call_later(seconds, self._task.cancel)
+
+    async def take(self, deadline: float) -> Stream | None:
+        """Returns the stream, which breaks at the deadline. It returns None if the caller has to attach again."""
+        if self._loop is not asyncio.get_running_loop():
+            self.close()
+            return None
+        self._task.remove_done_callback(self._close_if_incomplete)
+        self._task.cancel()
+        try:
+            await asyncio.wait([self._task])
+        except asyncio.CancelledError:
+            self.close()
+            raise
+        stream, self._stream = self._stream, None
+        if stream and deadline < math.inf:
+            self._loop.call_later(deadline - time.monotonic(), stream.close)
+        return stream
+
+    def close(self) -> None:
+        """Any thread may call it."""
+        stream, self._stream = self._stream, None
+        if stream:
+            stream.close()
+
+    def _close_if_incomplete(self, task: asyncio.Task[bool]) -> None:
+        if task.cancelled() or not task.result():
+            self.close()
 
 
 class Process:
@@ -38,8 +88,17 @@ class Process:
         self.on_stdout = on_stdout
         self.on_stderr = on_stderr
         self.transcript = Transcript(kept_bytes)
+        self._ahead: ReadAhead | None = None
+
+    def read_ahead(self, stream: Stream) -> None:
+        """Keeps the stream that has started the process for the first attach, as long as a handle exists."""
+        self._ahead = ReadAhead(stream, None if self.on_stdout or self.on_stderr else READ_AHEAD_SECONDS)
+        weakref.finalize(self, self._ahead.close)
 
     async def attach(self, deadline: float = math.inf) -> Stream:
+        ahead, self._ahead = self._ahead, None
+        if ahead and (stream := await ahead.take(deadline)):
+            return stream
         request = {"process": self.selector, "offset": self.transcript.offset}
         return await self.front.stream(SERVICE + "Connect", request, deadline=deadline)
 

@@ -1,14 +1,71 @@
 """Background processes: their output, long command lines, and what they leave running."""
 
+import asyncio
 import unittest
+import uuid
+from unittest import mock
 
-from omnia_sandboxes import Sandbox
+from omnia_sandboxes import AsyncSandbox, Sandbox
+
+# This is more than the sandbox keeps, and less than a result does.
+NUMBERS = "".join(f"{number}\n" for number in range(1, 130001))
 
 
 class Processes(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.commands = cls.enterClassContext(Sandbox.create("my-agent")).commands
+        cls.sandbox = cls.enterClassContext(Sandbox.create("my-agent"))
+        cls.commands = cls.sandbox.commands
+
+    def finished(self, start, command, **options):
+        """Starts a command, and returns its handle once it has written all its output."""
+        mark = uuid.uuid4()
+        handle = start(f"{command}; touch {mark}", **options)
+        self.commands.run(f"until [ -e {mark} ]; do sleep 0.02; done")
+        return handle
+
+    def assert_numbers(self, text):
+        self.assertTrue(text == NUMBERS, f"{len(text)} of {len(NUMBERS)} characters, from {text[:20]!r}")
+
+    def test_a_callback_gets_the_output_from_before_the_wait(self):
+        for name, command in {"stdout": "seq 130000", "stderr": "seq 130000 >&2"}.items():
+            pieces = []
+            job = self.finished(self.commands.run, command, background=True, **{f"on_{name}": pieces.append})
+            self.assert_numbers(getattr(job.wait(), name))
+            self.assert_numbers("".join(pieces))
+
+    def test_asyncio_gets_the_output_from_while_the_input_was_written(self):
+        async def main():
+            commands = AsyncSandbox(self.sandbox).commands
+            job = await commands.run("cat", background=True, stdin=NUMBERS, on_stdout=pieces.append)
+            await job.wait()
+
+        pieces = []
+        asyncio.run(main())
+        self.assert_numbers("".join(pieces))
+
+    @mock.patch("omnia_sandboxes._process.READ_AHEAD_SECONDS", 600)
+    def test_an_early_wait_gets_all_output_without_a_callback(self):
+        self.assert_numbers(self.finished(self.commands.run, "seq 130000", background=True).wait().stdout)
+        terminal = self.finished(self.sandbox.pty.create, "seq 130000")
+        self.assert_numbers(b"".join(data for _, data in terminal.output()).decode().replace("\r", ""))
+
+    @mock.patch("omnia_sandboxes._process.READ_AHEAD_BYTES", 1000)
+    def test_output_beyond_the_buffer_leaves_an_end_without_a_gap(self):
+        result = self.finished(self.commands.run, "seq 130000", background=True, on_stdout=len).wait()
+        self.assertTrue(result.stdout and NUMBERS.endswith(result.stdout))
+        self.assertEqual(result.truncated, result.stdout != NUMBERS)
+
+    def test_a_first_wait_that_times_out_is_continued_by_the_next(self):
+        job = self.commands.run("echo one; read -r; echo two", background=True, stdin=True, on_stdout=len)
+        self.assertRaises(TimeoutError, job.wait, timeout=0.1)
+        job.close_stdin()
+        self.assertEqual(job.wait().stdout, "one\ntwo\n")
+
+    def test_another_event_loop_may_wait(self):
+        job = asyncio.run(AsyncSandbox(self.sandbox).commands.run("echo one; cat", background=True, stdin=True))
+        asyncio.run(job.close_stdin())
+        self.assertEqual(asyncio.run(job.wait()).stdout, "one\n")
 
     def test_kill_reaches_what_an_ended_command_has_left(self):
         job = self.commands.run("exec 9>lock; flock 9; setsid sleep 600 &", background=True)

@@ -21,3 +21,13 @@ test("a long command line runs", async () => {
   const job = await commands.run(`wc -c <<'END'\n${"x".repeat(139_999)}\nEND`, { background: true });
   assert.equal((await job.wait()).stdout, "140000\n");
 });
+
+test("a wait that follows at once gets all output without a callback", async () => {
+  const size = 5_000_000;
+  const cmd = `head -c ${size} /dev/zero`;
+  for (const start of [() => commands.run(cmd, { background: true }), () => sandbox.pty.create({ cmd })]) {
+    let received = 0;
+    await (await start()).wait({ onData: (data) => (received += data.length) });
+    assert.equal(received, size);
+  }
+});
