@@ -35,6 +35,8 @@ export class CommandHandle {
   #following;
   /** @type {{stream: AsyncGenerator<any, void>, abort?: AbortController} | undefined} */
   #unread;
+  /** Resolves when the last call of inOrder has ended. @type {Promise<unknown>} */
+  #lastCall = Promise.resolve();
 
   /**
    * @param {any} front @param {number} pid
@@ -91,19 +93,22 @@ export class CommandHandle {
   /** Writes to the process's input or terminal. Ctrl-C is "\x03". @param {string | Uint8Array} data */
   async sendStdin(data) {
     const bytes = Buffer.from(data);
-    for (let offset = 0; offset < bytes.length; offset += inputPieceBytes) {
-      await this.#call("SendInput", { input: { stdin: bytes.toString("base64", offset, offset + inputPieceBytes) } });
-    }
+    await this.#inOrder(async () => {
+      for (let offset = 0; offset < bytes.length; offset += inputPieceBytes) {
+        await this.#call("SendInput", { input: { stdin: bytes.toString("base64", offset, offset + inputPieceBytes) } });
+      }
+    });
   }
 
   /** Makes the process read the end of its input. */
   async closeStdin() {
-    await this.#call("CloseStdin", {});
+    await this.#inOrder(() => this.#call("CloseStdin", {}));
   }
 
   /** Changes the size of the process's terminal. @param {{rows: number, cols: number}} size */
   async resize(size) {
-    await this.#call("Update", { pty: { size: checked(size, "rows cols") } });
+    const pty = { size: { ...checked(size, "rows cols") } };
+    await this.#inOrder(() => this.#call("Update", { pty }));
   }
 
   /**
@@ -119,6 +124,16 @@ export class CommandHandle {
       if (error instanceof ToolError && error.reason === "NotFound") return false;
       throw error;
     }
+  }
+
+  /**
+   * Runs an action after the earlier ones have ended or failed. Concurrent requests would overtake each other.
+   * @param {() => Promise<unknown>} action
+   */
+  #inOrder(action) {
+    const result = this.#lastCall.then(action);
+    this.#lastCall = result.catch(() => {});
+    return result;
   }
 
   /** @param {string} method @param {object} fields */

@@ -89,6 +89,11 @@ class Process:
         self.on_stderr = on_stderr
         self.transcript = Transcript(kept_bytes)
         self._ahead: ReadAhead | None = None
+        self._input_locks: dict[asyncio.AbstractEventLoop, asyncio.Lock] = {}
+
+    def input_lock(self) -> asyncio.Lock:
+        """Returns the lock that keeps calls in order. Concurrent requests would overtake each other."""
+        return self._input_locks.setdefault(asyncio.get_running_loop(), asyncio.Lock())
 
     def read_ahead(self, stream: Stream) -> None:
         """Keeps the stream that has started the process for the first attach, as long as a handle exists."""
@@ -181,17 +186,20 @@ class AsyncCommandHandle:
     async def send_stdin(self, data: str | bytes) -> None:
         """Writes to the process's input or terminal."""
         content = data.encode() if isinstance(data, str) else data
-        for offset in range(0, len(content), PIECE_BYTES):
-            piece = base64.b64encode(content[offset : offset + PIECE_BYTES]).decode()
-            await self._process.call("SendInput", input={"stdin": piece})
+        async with self._process.input_lock():
+            for offset in range(0, len(content), PIECE_BYTES):
+                piece = base64.b64encode(content[offset : offset + PIECE_BYTES]).decode()
+                await self._process.call("SendInput", input={"stdin": piece})
 
     async def close_stdin(self) -> None:
         """Makes the process read the end of its input."""
-        await self._process.call("CloseStdin")
+        async with self._process.input_lock():
+            await self._process.call("CloseStdin")
 
     async def resize(self, rows: int, cols: int) -> None:
         """Changes the size of the process's terminal."""
-        await self._process.call("Update", pty={"size": {"rows": rows, "cols": cols}})
+        async with self._process.input_lock():
+            await self._process.call("Update", pty={"size": {"rows": rows, "cols": cols}})
 
     async def kill(self, signal: str = "SIGKILL") -> bool:
         """Sends a signal, and returns False if the process and its descendants have ended."""

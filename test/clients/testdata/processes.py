@@ -5,7 +5,7 @@ import unittest
 import uuid
 from unittest import mock
 
-from omnia_sandboxes import AsyncSandbox, Sandbox
+from omnia_sandboxes import AsyncSandbox, Sandbox, ToolError
 
 # This is more than the sandbox keeps, and less than a result does.
 NUMBERS = "".join(f"{number}\n" for number in range(1, 130001))
@@ -89,3 +89,29 @@ class Processes(unittest.TestCase):
         line = f"wc -c <<'END'\n{'x' * 2_999_999}\nEND\ncat"
         self.assertEqual(self.commands.run(line, stdin="input").stdout, "3000000\ninput")
         self.assertEqual(self.commands.run(line, stdin="input", background=True).wait().stdout, "3000000\ninput")
+
+    def test_a_handle_keeps_the_order_of_concurrent_calls(self):
+        async def main():
+            sandbox = AsyncSandbox(self.sandbox)
+            job = await sandbox.commands.run("tr -s x", background=True, stdin=True)
+            calls = [job.resize(1, 1), *map(job.send_stdin, ["x" * 3_000_000, *keys]), job.close_stdin()]
+            refused, *others = await asyncio.gather(*calls, return_exceptions=True)
+            self.assertIsInstance(refused, ToolError)  # It has no terminal.
+            self.assertEqual(set(others), {None})
+            self.assertEqual((await job.wait()).stdout, "x" + keys)
+
+            terminal = await sandbox.pty.create("read -r; stty size")
+            await asyncio.gather(*(terminal.resize(rows, 80) for rows in range(1, 31)), terminal.send_stdin("\n"))
+            self.assertIn("30 80", (await terminal.wait()).stdout)
+
+        keys = "the quick brown dog jumps"
+        asyncio.run(main())
+
+    def test_kill_does_not_wait_for_input_that_blocks(self):
+        async def main():
+            job = await AsyncSandbox(self.sandbox).commands.run("sleep 600", background=True, stdin=True)
+            refused, killed = await asyncio.gather(job.send_stdin(bytes(3 << 20)), job.kill(), return_exceptions=True)
+            self.assertIsInstance(refused, ToolError)
+            self.assertIs(killed, True)
+
+        asyncio.run(main())

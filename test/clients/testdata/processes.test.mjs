@@ -31,3 +31,26 @@ test("a wait that follows at once gets all output without a callback", async () 
     assert.equal(received, size);
   }
 });
+
+test("a handle keeps the order of calls that are not awaited", async () => {
+  const keys = "the quick brown dog jumps";
+  const job = await commands.run("tr -s x", { background: true, stdin: true });
+  await Promise.all([
+    assert.rejects(job.resize({ rows: 1, cols: 1 }), { name: "ToolError" }), // It has no terminal.
+    ...["x".repeat(3_000_000), ...keys].map((key) => job.sendStdin(key)),
+    job.closeStdin(),
+  ]);
+  assert.equal((await job.wait()).stdout, `x${keys}`);
+
+  const terminal = await sandbox.pty.create({ cmd: "read -r; stty size" });
+  const resized = Array.from({ length: 30 }, (_, index) => terminal.resize({ rows: index + 1, cols: 80 }));
+  await Promise.all([...resized, ...[...keys, "\n"].map((key) => terminal.sendStdin(key))]);
+  assert.equal((await terminal.wait()).stdout, `${keys}\r\n30 80\r\n`);
+});
+
+test("kill does not wait for input that blocks", async () => {
+  const job = await commands.run("sleep 600", { background: true, stdin: true });
+  const refused = assert.rejects(job.sendStdin(new Uint8Array(3 << 20)), { name: "ToolError" });
+  assert.equal(await job.kill(), true);
+  await refused;
+});
