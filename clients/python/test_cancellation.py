@@ -113,6 +113,12 @@ class Cancellation(Case):
     def test_create_ends_its_sandbox(self):
         self.check(lambda: AsyncSandbox.create("agent", client=self.client), {"acquire": [HANG]}, {"end": 2})
 
+    def test_create_group_ends_the_new_group_of_a_named_session(self):
+        def create():
+            return AsyncSandbox.create_group("agent", {"app": {}}, "named", client=self.client)
+
+        self.check(create, {"info": [refusal(410, "SandboxEnded")], "acquire": [HANG]}, {"end": 2})
+
     def test_snapshot_deletes_its_snapshot(self):
         self.check(self.sandbox.snapshot, {"snapshot": [HANG]}, {"delete-snapshot": 2})
 

@@ -2,7 +2,7 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Acquisition, discardAll, pollSeconds } from "./acquire.js";
-import { within } from "./attempts.js";
+import { retry, within } from "./attempts.js";
 import { choicesOf } from "./choices.js";
 import { Ended } from "./errors.js";
 import { checked, wrongOption } from "./options.js";
@@ -35,11 +35,13 @@ export async function createGroup(asked, common, frontOf) {
     checkProgress(own.onProgress ?? common.onProgress);
     return { ...common, ...own, metadata: { ...common.metadata, ...own.metadata }, failOnLoss, name, front };
   });
+  const fronts = members.map(({ front }) => front);
+  const isNew = !common.session || !(await mayExist(fronts, common.signal));
   try {
     await acquireAll(members, common.signal);
   } catch (error) {
-    // Nobody else knows a random session, so nobody else could release it.
-    if (!common.session) await discardAll(members.map(({ front }) => front));
+    // It could still be admitted, and would hold its capacity until the idle timeout.
+    if (isNew) await discardAll(fronts);
     throw error;
   }
   for (const { front } of members) {
@@ -76,6 +78,18 @@ function isRecord(value) {
 function namesOf(option, names) {
   if (Array.isArray(names) && names.every((name) => typeof name === "string")) return [...names].sort();
   throw wrongOption(option, names, "an array of names");
+}
+
+/**
+ * Returns false only if the gateway confirms that no member exists. acquireAll reports any other error, and an abort.
+ * @param {Front[]} fronts @param {AbortSignal} [signal]
+ */
+async function mayExist(fronts, signal) {
+  const answers = await within(pollSeconds, (signal) => {
+    setMaxListeners(0, signal);
+    return Promise.allSettled(fronts.map((front) => retry(() => front.api("info", {}, { signal }), signal)));
+  }, signal);
+  return !answers.every((answer) => answer.status === "rejected" && answer.reason instanceof Ended);
 }
 
 /** @param {Member[]} members @param {AbortSignal} [signal] */

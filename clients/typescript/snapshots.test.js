@@ -240,3 +240,16 @@ test("the wait for a decision outlasts a successor and an outage", async () => {
   await assert.rejects(Sandbox.waitForDecision("agent", "shop-1", { client, timeout: 0.3 }), { reason: "NotReady" });
   await assert.rejects(Sandbox.waitForDecision("agent", undefined, { client }), /proposal is undefined/);
 });
+
+test("a group that fails in a named session is ended, unless a member may have existed before", async () => {
+  const absent = refusal(410, "SandboxEnded");
+  for (const [info, ends] of [[[absent, absent], 4], [[absent, ok({})], 0], [[absent, refusal(403, "Forbidden")], 0]]) {
+    const abort = new AbortController();
+    const options = { client, session: "named", signal: abort.signal };
+    for (const [fail, name] of [[refusal(403, "Forbidden"), "Forbidden"], [() => abort.abort(), "AbortError"]]) {
+      script({ info: [...info], acquire: [hang, fail] });
+      await assert.rejects(Sandbox.createGroup("agent", { app: {}, db: {} }, options), { name });
+      assert.equal(sent("end").length, ends);
+    }
+  }
+});

@@ -23,3 +23,10 @@ func TestChoices_TypeScript(t *testing.T) {
 	t.Parallel()
 	runNodeTests(t, newFullRootNamespace(t), inChoices+"node --test --test-reporter=spec choices.test.mjs")
 }
+
+func TestPython_GroupThatFailsIsWithdrawn(t *testing.T) {
+	t.Parallel()
+	ns := harness.NewNamespace(t, "--full-root", "--groups")
+	ns.Run(`kubectl patch agentruntime -n $NS my-agent --type=merge -p '{"spec": {"sandbox": {"maxConcurrent": 2}}}'`)
+	runPythonTests(t, ns, "cd test/clients/testdata; python3 -m unittest -v groups")
+}

@@ -135,10 +135,11 @@ class AsyncSandbox:
             "fail_on_loss": fail_on_loss, "on_progress": on_progress,
         }
         group = Group(members, common, front_of)
+        is_new = session is None or not await group.may_exist()
         try:
             await group.create()
         except BaseException:
-            if session is None:
+            if is_new:  # It could still be admitted, and would hold its capacity until the idle timeout.
                 await clean_up(lambda: discard_all([*group.fronts.values()]))
             raise
         fronts = group.fronts.items()

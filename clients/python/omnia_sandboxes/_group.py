@@ -5,12 +5,13 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
 from . import _settings, _snapshots
 from ._acquire import POLL_SECONDS, Acquisition
-from ._errors import Interrupted, Limit, NotReady, wrong_option
-from ._front import Front
+from ._errors import Ended, Interrupted, Limit, NotReady, wrong_option
+from ._front import Front, retry
 from ._http import after
 from ._wait import check_progress, together
 
@@ -76,6 +77,13 @@ class Group:
 
     def _given(self, option: str) -> list[Any]:
         return [options[option] for options in self._members.values() if options[option] is not None]
+
+    async def may_exist(self) -> bool:
+        """Returns False only if the gateway confirms that no member exists. create reports any other error."""
+        deadline = after(POLL_SECONDS)
+        calls = [retry(partial(front.api, "info", {}, deadline=deadline), deadline) for front in self.fronts.values()]
+        answers = await asyncio.gather(*calls, return_exceptions=True)
+        return not all(isinstance(answer, Ended) for answer in answers)
 
     async def create(self) -> None:
         await together(map(self._acquire, self._members))
