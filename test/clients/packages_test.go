@@ -55,6 +55,14 @@ func TestPython_GeventAndEventlet(t *testing.T) {
 	runPythonTests(t, newPackageNamespace(t), script)
 }
 
+// The libraries in bin/python are built for another Python, but they also work without their compiled parts.
+func TestPython_NestAsyncioOnTheNewestPython(t *testing.T) {
+	t.Parallel()
+	harness.RequireConda(t)
+	const script = `cd test/clients/testdata; PYTHONPATH+=:$ROOT/clients/python "$NEWEST_PYTHON" -m unittest -v nested`
+	runPythonTests(t, newPackageNamespace(t), script)
+}
+
 func TestTypeScript_OwnTests(t *testing.T) {
 	t.Parallel()
 	const script = "cd clients/typescript; TEST_REAL_GATEWAY=1 node --test --test-reporter=spec *.test.js"

@@ -21,7 +21,7 @@ from queue import Empty
 from typing import Any, TypeVar, cast
 
 from ._errors import SandboxError
-from ._threads import THREAD_NAME, Inbox, open_inbox, start_loop
+from ._threads import THREAD_NAME, Inbox, new_loop, open_inbox, start_loop
 
 T = TypeVar("T")
 # How long a call that is cancelled may take to kill its command or to release its sandbox.
@@ -72,7 +72,7 @@ def wait(call: Coroutine[Any, Any, T], loop: asyncio.AbstractEventLoop | None = 
     """Runs a call and returns its result. If the wait is interrupted, as by Ctrl-C, it cancels the call."""
     loop = loop or _background_loop()
     if loop is None:
-        return asyncio.SelectorEventLoop().run_until_complete(call)
+        return new_loop().run_until_complete(call)
     with open_inbox() as jobs:
         return _serve(call, loop, jobs)
 

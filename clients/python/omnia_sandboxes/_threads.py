@@ -39,13 +39,28 @@ def _original(module: str, name: str) -> Any:
     return getattr(import_module("eventlet.patcher").original(module), name)
 
 
+def new_loop(selector: selectors.BaseSelector | None = None) -> asyncio.AbstractEventLoop:
+    loop = asyncio.SelectorEventLoop(selector)
+    loop.set_task_factory(_new_task)
+    return loop
+
+
+def _new_task(loop: asyncio.AbstractEventLoop, coro: Any, **options: Any) -> Any:
+    """Takes Task from the module that implements current_task, on which aiohttp depends.
+
+    nest_asyncio replaces asyncio.Task by a class that the built-in current_task of Python 3.14 does not see.
+    """
+    module: Any = getattr(asyncio.current_task, "__self__", asyncio)
+    return module.Task(coro, loop=loop, **options)
+
+
 def start_loop() -> asyncio.AbstractEventLoop:
     """Runs a new event loop in a thread of the operating system, which does not keep the program from exiting."""
     if _uses_gevent() or _uses_eventlet():
-        loop = asyncio.SelectorEventLoop(selectors.SelectSelector() if os.name == "nt" else _OriginalPoll())
+        loop = new_loop(selectors.SelectSelector() if os.name == "nt" else _OriginalPoll())
         _original("_thread", "start_new_thread")(loop.run_forever, ())
     else:
-        loop = asyncio.SelectorEventLoop()
+        loop = new_loop()
         threading.Thread(target=loop.run_forever, name=THREAD_NAME, daemon=True).start()
     return loop
 
