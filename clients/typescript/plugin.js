@@ -41,7 +41,8 @@ export async function startPlugin(flags) {
     createInterface({ input: child.stdout }).once("line", resolve);
     child.once("close", () => reject(endedError()));
   });
-  for (const handle of [child, ...child.stdio]) /** @type {{unref(): void}} */ (handle).unref();
+  // Under Bun, stdin has no unref, and does not keep the program from exiting.
+  for (const handle of [child, ...child.stdio]) /** @type {{unref?(): void}} */ (handle).unref?.();
   /** @type {{url: string, token: string, namespace: string} | undefined} */
   const address = optional(() => JSON.parse(line));
   if (!address?.url || !address.token) {

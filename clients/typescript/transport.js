@@ -2,6 +2,7 @@
 // redirect, and can bypass the process's proxy.
 import http from "node:http";
 import https from "node:https";
+import { Socket } from "node:net";
 import { Readable } from "node:stream";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { errorFor, interrupted } from "./gateway.js";
@@ -68,7 +69,8 @@ export class Transport {
       outgoing.setTimeout(silenceMs);
     };
     outgoing.on("socket", (socket) => {
-      if (outgoing.reusedSocket) onConnect();
+      // Bun 1.3 has no real socket and reports no connection, so any request may have been sent.
+      if (outgoing.reusedSocket || !(socket instanceof Socket)) onConnect();
       else socket.setTimeout(connectMs).once(secure ? "secureConnect" : "connect", onConnect);
     });
     outgoing.on("timeout", () => outgoing.destroy(new Error("timed out")));

@@ -27,6 +27,7 @@ func TestCodingAgent(t *testing.T) {
 	p.RunsInParallel(map[string]func(actor.Coder){
 		"previews a server":                  previewsAServer,
 		"both packages":                      usesBothPackages,
+		"Bun and Deno":                       usesBunAndDeno,
 		"keeps its variables":                keepsVariables,
 		"E2B's SDK and frameworks":           func(c actor.Coder) { usesE2B(c, node, ofNode) },
 		"E2B's older SDK":                    actor.Coder.UsesOlderE2B,

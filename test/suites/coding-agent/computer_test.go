@@ -65,6 +65,16 @@ func usesBothPackages(c actor.Coder) {
 	assert.Regexp(c.T, "(?m)^a b$", c.Does("kubectl sandbox run -n $NS --keep --env 'OWN=a b' -- printenv OWN"))
 }
 
+// usesBunAndDeno includes Bun 1.3, which emulates node:http without sockets.
+func usesBunAndDeno(c actor.Coder) {
+	c.Inits(framework.DebianImage, "")
+	const script = `export DO_NOT_TRACK=1 DENO_NO_UPDATE_CHECK=1
+		timeout 5m npx --yes --silent --prefer-offline $1 "$TESTDATA/computer/runtimes.mjs"`
+	for _, runtime := range []string{"bun@1.3.14", "bun@1.5.0", "deno@2.8.0 run --allow-all"} {
+		assert.Contains(c.T, c.Prints(script, runtime), "passed")
+	}
+}
+
 func keepsVariables(c actor.Coder) {
 	c.Inits(framework.DebianImage, "--e2b --pool 1")
 	c.Sees("1", "kubectl get sbp -n $NS -o jsonpath={..status.readyReplicas}")
