@@ -80,6 +80,11 @@ func pass(w http.ResponseWriter, r *http.Request, to url.URL, transport http.Rou
 			p.Out.URL, p.Out.Host = &to, ""
 			hideCaller(p.Out.Header)
 			p.Out.Header.Del("Accept-Encoding") // a compressed page would be refused
+			// The transport would read once more after the last byte, and abort the answer if that fails. Over
+			// HTTP/1.1 it does fail once the answer has begun.
+			if p.Out.ContentLength > 0 {
+				p.Out.Body = io.NopCloser(io.LimitReader(p.Out.Body, p.Out.ContentLength))
+			}
 		},
 		// ReverseProxy's own context would pass 1xx answers on, with all their headers.
 		Transport: roundTripper(func(out *http.Request) (*http.Response, error) {

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -127,4 +128,14 @@ func TestForward_TheSandboxCannotSteerAProxyOrACache(t *testing.T) {
 	assert.NotContains(t, fmt.Sprint(response.Header), "hostile")
 	assert.Equal(t, "private, max-age=60", response.Header.Get("Cache-Control"))
 	assert.Equal(t, http.Header{"Checksum": {"1"}}, response.Trailer)
+}
+
+// Over HTTP/1.1, net/http closes a request's body when its answer begins.
+func TestForward_TheBodyIsClosedAfterItsLastByte_TheAnswerIsWhole(t *testing.T) {
+	body := io.MultiReader(strings.NewReader("body"), iotest.ErrReader(http.ErrBodyReadAfterClose))
+	r := httptest.NewRequest(http.MethodPost, "/", body)
+	r.ContentLength = 4
+	answer, err := forward(t, r, func(w http.ResponseWriter, r *http.Request) { _, _ = io.Copy(w, r.Body) })
+	require.NoError(t, err)
+	assert.Equal(t, "body", answer.Body.String())
 }
