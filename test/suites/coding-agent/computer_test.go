@@ -24,6 +24,7 @@ const (
 )
 
 func previewsAServer(c actor.Coder) {
+	visitor.Chromium(c.T) // the first installation can take longer than preview.py waits
 	c.Inits(framework.DebianImage, "")
 	a := c.WithToken()
 	for _, gateway := range []string{a.Exports(), listens} {

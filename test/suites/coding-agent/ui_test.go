@@ -155,7 +155,7 @@ func changesNothing(p ui.Page, admin ui.Page, claim string) {
 	const state = `kubectl get -n $NS sbclaim/$1 ags/release-notes -o 'jsonpath={..phase} {..releaseAt} {..stop} {..suspend}'
 		kubectl get -n $NS pver,agentrevocations -o name`
 	before := admin.Does(state, claim)
-	p.Shows("viewer-overview", "You lack the right to list agentruntimes", "Pools")
+	p.Shows("viewer-overview", "Runtimes", "my-agent")
 	p.Chooses("Projects")
 	p.Sees("needs the right create on projectversions/undo")
 	opensSandbox(p, claim)
