@@ -49,6 +49,7 @@ export async function run(front, cmd, options) {
     truncated: result.truncated || stdout.truncated || stderr.truncated,
     ...(result.out_of_memory && { outOfMemory: true }),
     ...(notice && { notice }),
+    ...(result.output_may_be_missing && { outputMayBeMissing: true }),
   };
 }
 

@@ -177,6 +177,8 @@ export { CodeContexts } from "./code.js";
  * @property {boolean} truncated The beginning of stdout or stderr is missing: each holds at most the last maxOutputBytes.
  * @property {boolean} [outOfMemory] A process was killed at the sandbox's memory limit while the command ran.
  * @property {string} [notice] Which files or processes the sandbox has lost since the last call, and why.
+ * @property {boolean} [outputMayBeMissing] A process that the command started still had the output open when the
+ *   command ended. What that process writes later is discarded.
  */
 /**
  * @typedef {object} Disruption An event that ended all processes of a sandbox, and removed its files except for those in `kept`.
@@ -914,6 +916,11 @@ export type CommandResult = {
      * Which files or processes the sandbox has lost since the last call, and why.
      */
     notice?: string | undefined;
+    /**
+     * A process that the command started still had the output open when the
+     * command ended. What that process writes later is discarded.
+     */
+    outputMayBeMissing?: boolean | undefined;
 };
 /**
  * An event that ended all processes of a sandbox, and removed its files except for those in `kept`.

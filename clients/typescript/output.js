@@ -8,6 +8,7 @@ import { Tail } from "./tail.js";
  * @property {boolean} [outOfMemory]
  * @property {boolean} [truncated]
  * @property {string} [notice]
+ * @property {boolean} [outputMayBeMissing]
  */
 
 /** The output of a process: it goes to the callbacks, and its end is kept for the result. */
@@ -52,6 +53,7 @@ export class Output {
       truncated: Boolean(end.truncated) || this.#stdout.tail.truncated || this.#stderr.tail.truncated,
       ...(end.outOfMemory && { outOfMemory: true }),
       ...(notice && { notice }),
+      ...(end.outputMayBeMissing && { outputMayBeMissing: true }),
     };
   }
 }

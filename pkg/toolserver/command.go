@@ -71,6 +71,8 @@ type commandResult struct {
 	TimedOut    bool   `json:"timed_out"`
 	OutOfMemory bool   `json:"out_of_memory,omitempty" jsonschema:"a process was killed at the sandbox's memory limit while the command ran"`
 	Notice      string `json:"sandbox_notice,omitempty"`
+
+	OutputMayBeMissing bool `json:"output_may_be_missing,omitempty" jsonschema:"a child still has the output open; its later output is discarded"`
 }
 
 // describeRunCommand tells a model what it would otherwise have to find out by failing. Many clients drop a server's instructions.
@@ -137,7 +139,7 @@ func (s *server) runCommand(ctx context.Context, c call, in commandInput) (*comm
 	stdout.flush()
 	stderr.flush()
 	c.awaitTurn(min(stdout.written+stderr.written, cmp.Or(limit, maxContent)))
-	result := &commandResult{ExitCode: exit.Code, TimedOut: exit.TimedOut}
+	result := &commandResult{ExitCode: exit.Code, TimedOut: exit.TimedOut, OutputMayBeMissing: exit.OutputOpen}
 	result.setOutput(stdout, stderr, limit)
 	result.OutOfMemory, result.Notice = s.memory.Report(exit)
 	result.Notice = s.template.AddFailure(result.Notice)

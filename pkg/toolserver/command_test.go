@@ -183,7 +183,7 @@ func TestRunCommand_BackgroundChildHoldsThePipes_AnsweredAndItLivesOn(t *testing
 		Command: "mkfifo gate back; exec 3<&0; (cat gate && head -c 3000000 /dev/zero && echo alive > back) & echo started",
 		Stdin:   strings.Repeat("unread", 100_000),
 	})
-	assert.Equal(t, commandResult{Stdout: "started\n"}, got)
+	assert.Equal(t, commandResult{Stdout: "started\n", OutputMayBeMissing: true}, got)
 	assert.Equal(t, "alive\n", s.sh("echo > gate; cat back"))
 }
 

@@ -60,6 +60,7 @@ async def run(
         stdout.text(), stderr.text(), result["exit_code"], result["timed_out"],
         result["truncated"] or stdout.truncated or stderr.truncated, result.get("out_of_memory", False),
         result.get("sandbox_notice") or answer.get("_meta", {}).get("sandbox.omnia/notice"),
+        result.get("output_may_be_missing", False),
     )
 
 

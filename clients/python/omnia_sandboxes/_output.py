@@ -80,4 +80,5 @@ class Transcript:
             stdout.text(dropped), stderr.text(dropped), end["exitCode"], end.get("timedOut", False),
             dropped or stdout.truncated or stderr.truncated, end.get("outOfMemory", False),
             " ".join(filter(None, [self.notice, end.get("notice")])) or None,
+            end.get("outputMayBeMissing", False),
         )

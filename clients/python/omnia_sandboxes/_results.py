@@ -15,6 +15,8 @@ class CommandResult:
 
     out_of_memory says that a process was killed at the sandbox's memory limit while the command ran.
     notice says which files or processes the sandbox has lost since the last call, and why.
+    output_may_be_missing says that a process which the command started still had the output open when the command
+    ended. What that process writes later is discarded.
     """
 
     stdout: str
@@ -24,6 +26,7 @@ class CommandResult:
     truncated: bool
     out_of_memory: bool = False
     notice: str | None = None
+    output_may_be_missing: bool = False
 
 
 @dataclass(frozen=True)

@@ -1,6 +1,7 @@
 package process
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"os/exec"
@@ -25,21 +26,29 @@ var started = make(chan struct{}, 1)
 // Started delivers a value to one receiver after a command has started.
 func Started() <-chan struct{} { return started }
 
-// start starts the command in a new session, which leaves it no terminal to wait at unless it is given one.
-func (p *Process) start(cmd *exec.Cmd) error {
-	cmd.SysProcAttr.Setsid = true
+// start starts the command in a new session, which leaves it no terminal to wait at unless it is given one. With
+// NotLeader it only gets a new group.
+func (p *Process) start(spec Spec) error {
+	cmd := spec.Cmd
+	cmd.SysProcAttr.Setpgid = spec.NotLeader && !p.terminal
+	cmd.SysProcAttr.Setsid = !cmd.SysProcAttr.Setpgid
 	folder, err := pinFolder(cmd)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = folder.Close() }() // it may be nil
-	childEnd, err := p.pipeLongLine(cmd)
+	lineEnd, err := p.pipeLongLine(cmd)
 	if err != nil {
 		return err
 	}
+	defer func() { _ = lineEnd.Close() }() // it may be nil
+	startupEnd, err := pipeStartup(cmd, spec.BashStartup)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = startupEnd.Close() }() // it may be nil
 	giveFilesToUser(cmd)
 	err = p.startListed(cmd)
-	_ = childEnd.Close() // it may be nil
 	switch {
 	case errors.Is(err, syscall.EAGAIN):
 		return processLimitError()
@@ -73,18 +82,24 @@ func giveFilesToUser(cmd *exec.Cmd) {
 	}
 }
 
-func (p *Process) startListed(cmd *exec.Cmd) error {
+func (p *Process) startListed(cmd *exec.Cmd) (err error) {
 	startReaper()
 	starting.RLock()
 	defer starting.RUnlock()
 	children.Lock()
 	defer children.Unlock()
+	if cmd.SysProcAttr.Setpgid {
+		if cmd.SysProcAttr.Pgid, err = newGroup(); err != nil {
+			return err
+		}
+	}
 	p.mark = markNextChild()
 	defer unmarkSelf()
 	if err := cmd.Start(); err != nil {
 		return err
 	}
 	p.PID = cmd.Process.Pid
+	p.group = cmp.Or(cmd.SysProcAttr.Pgid, p.PID)
 	children.byPID[p.PID] = p
 	_ = cmd.Process.Release() // it only closes a file descriptor
 	return nil

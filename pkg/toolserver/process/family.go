@@ -15,10 +15,11 @@ const maxKillRounds = 100
 // resource limit.
 type mark uint64
 
-// noLeader is the leader of a family whose first process has ended, so that its ID may be another's by now.
+// A family's leader is the ID of its process group, and usually that of its session and its first process too. It is
+// noLeader once that process has ended, because the ID may then be another's.
 const noLeader = -1
 
-// killFamily kills a command that leads a session, and all its descendants. It returns them, but does not wait.
+// killFamily kills a command and all its descendants. It returns them, but does not wait.
 func killFamily(leader int, m mark) []int {
 	return killAll(leader, func() []int { return findFamily(leader, m) })
 }
@@ -42,12 +43,12 @@ func killAll(leader int, find func() []int) []int {
 	return slices.Collect(maps.Keys(killed))
 }
 
-// findFamily returns the processes that have the mark or are in the leader's session, and their descendants.
+// findFamily returns the processes that have the mark or the leader's group or session, and their descendants.
 func findFamily(leader int, m mark) []int {
 	var family []int
 	others := map[int][]int{} // by their parents
 	for _, e := range otherProcesses() {
-		if e.session == leader || m != 0 && e.mark == m {
+		if slices.Contains([]int{e.pid, e.group, e.session}, leader) || m != 0 && e.mark == m {
 			family = append(family, e.pid)
 		} else {
 			others[e.parent] = append(others[e.parent], e.pid)
@@ -77,7 +78,7 @@ type Family struct {
 	members []entry
 }
 
-// familyID has a mark, or else a session.
+// familyID has a mark, or else a session. For a command in the tool server's session, its group stands in.
 type familyID struct {
 	mark    mark
 	session int
@@ -106,6 +107,9 @@ func families() map[familyID]*Family {
 		id := familyID{mark: root.mark}
 		if root.mark == 0 {
 			id.session = root.session
+			if root.session <= 1 {
+				id.session = root.group
+			}
 		}
 		if all[id] == nil {
 			all[id] = &Family{familyID: id}

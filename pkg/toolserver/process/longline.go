@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 )
 
 const (
@@ -75,6 +76,28 @@ func (p *Process) pipeLongLine(cmd *exec.Cmd) (*os.File, error) {
 		_, _ = io.WriteString(writer, closeLine+line) // the shell need not read it all
 		_ = writer.Close()
 	}()
+	return reader, nil
+}
+
+// pipeStartup has bash run a script before its command line. It returns the end that belongs to the child, or nil.
+func pipeStartup(cmd *exec.Cmd, script string) (*os.File, error) {
+	if script == "" {
+		return nil, nil
+	}
+	reader, writer, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = writer.Close() }()
+	restore := "unset BASH_ENV"
+	if own, isSet := Environment(cmd.Env).lookup("BASH_ENV"); isSet {
+		cmd.Env = append(cmd.Env, "SANDBOX_BASH_ENV="+own)
+		restore = "BASH_ENV=$SANDBOX_BASH_ENV; unset SANDBOX_BASH_ENV"
+	}
+	cmd.ExtraFiles = append(cmd.ExtraFiles, reader)
+	fd := syscall.Stderr + len(cmd.ExtraFiles)
+	cmd.Env = append(cmd.Env, fmt.Sprint("BASH_ENV=/dev/fd/", fd))
+	_, _ = fmt.Fprintf(writer, "exec %d<&-; %s\n%s", fd, restore, script) // it fits into the empty pipe
 	return reader, nil
 }
 

@@ -12,6 +12,8 @@ import (
 const (
 	// BufferSize is how much of a process's latest output is kept.
 	BufferSize = 512 << 10
+	// smallBufferSize takes its place while many processes run.
+	smallBufferSize = 64 << 10
 	// chunkCost is counted for each chunk beside its data, so that many small writes take no more memory than few large ones.
 	chunkCost = 64
 	// mergeSize is the size up to which consecutive writes to one stream share a chunk. Otherwise chunkCost would leave
@@ -42,6 +44,8 @@ type Chunk struct {
 
 // output keeps the latest output of a process, all streams in the order in which they were read. An offset counts the bytes of all streams.
 type output struct {
+	size int
+
 	mu      sync.Mutex
 	changed chan struct{} // closed and replaced at every change
 	chunks  []Chunk
@@ -51,8 +55,8 @@ type output struct {
 	closed            bool
 }
 
-func newOutput() *output {
-	return &output{changed: make(chan struct{}), readers: map[*Reader]struct{}{}}
+func newOutput(size int) *output {
+	return &output{size: size, changed: make(chan struct{}), readers: map[*Reader]struct{}{}}
 }
 
 func (o *output) notify() {
@@ -64,7 +68,7 @@ func (o *output) notify() {
 func (o *output) write(stream Stream, data []byte) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for len(o.chunks) > 0 && int(o.end-o.start)+len(data)+chunkCost*len(o.chunks) > BufferSize {
+	for len(o.chunks) > 0 && int(o.end-o.start)+len(data)+chunkCost*len(o.chunks) > o.size {
 		o.dropOldest()
 	}
 	last := len(o.chunks) - 1

@@ -2,6 +2,7 @@ package process
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"sync"
@@ -49,6 +50,7 @@ func (p *Process) openPipes(spec Spec) (childEnds []*os.File, _ error) {
 	}
 	spec.Cmd.Stdin = reader
 	p.input = writer
+	p.inputName, _ = os.Readlink(fmt.Sprint("/proc/self/fd/", reader.Fd())) // without /proc, no filter is found either
 	return append(childEnds, reader), nil
 }
 
@@ -57,18 +59,36 @@ func (p *Process) feed() {
 	_ = p.input.Close()
 }
 
-// releasePipes keeps the children of a process that has ended from holding up Wait.
-func (p *Process) releasePipes() {
+// releaseInput stops writing to the children of a process that has ended.
+func (p *Process) releaseInput() {
 	_ = p.line.Close() // it may be nil, or closed
-	deadline := time.Now().Add(OutputGrace)
-	for _, pipe := range p.outputs {
-		_ = pipe.file.SetReadDeadline(deadline)
-	}
 	if p.stdin != nil {
-		_ = p.input.SetWriteDeadline(deadline)
+		_ = p.input.SetWriteDeadline(time.Now().Add(OutputGrace))
 	} else if !p.terminal {
 		_ = p.input.Close() // it may be nil, or closed
 	}
+}
+
+// releaseOutput keeps the children of a process that has ended from holding up Wait.
+func (p *Process) releaseOutput(grace time.Duration) {
+	deadline := time.Now().Add(grace)
+	for _, pipe := range p.outputs {
+		_ = pipe.file.SetReadDeadline(deadline)
+	}
+}
+
+// collectAll returns a channel that is closed when collect has returned for each output.
+func (p *Process) collectAll() <-chan struct{} {
+	var collecting sync.WaitGroup
+	for _, pipe := range p.outputs {
+		collecting.Go(func() { p.collect(pipe) })
+	}
+	collected := make(chan struct{})
+	go func() {
+		collecting.Wait()
+		close(collected)
+	}()
+	return collected
 }
 
 // collect delivers an output until its end or its deadline. What a background child writes later is discarded: a closed
@@ -84,11 +104,11 @@ func (p *Process) collect(pipe outputPipe) {
 	for err == nil && !ended {
 		err = raw.Read(readReady)
 	}
-	if ended {
+	if ended || p.drain(pipe) { // With a slow reader, the command's own last output is still there.
 		_ = pipe.file.Close()
 		return
 	}
-	p.drain(pipe) // With a slow reader, the command's own last output is still there.
+	p.outputOpen.Store(true)
 	go func() {
 		_ = pipe.file.SetReadDeadline(time.Time{})
 		_, _ = io.Copy(io.Discard, pipe.file)
@@ -103,20 +123,23 @@ func (p *Process) Drain() {
 	}
 }
 
-func (p *Process) drain(pipe outputPipe) {
+// drain reports whether it has reached the end of the output.
+func (p *Process) drain(pipe outputPipe) (ended bool) {
 	raw, err := pipe.file.SyscallConn()
 	if err != nil {
-		return
+		return true
 	}
 	_ = raw.Control(func(fd uintptr) { // it fails if the pipe has ended
-		for total := 0; total < maxPipeSize; {
-			n, _ := p.read(pipe.stream, fd)
+		for total := 0; total <= maxPipeSize; {
+			var n int
+			n, ended = p.read(pipe.stream, fd)
 			if n == 0 {
 				return
 			}
 			total += n
 		}
 	})
+	return ended
 }
 
 // read delivers one piece of output, without waiting for it.

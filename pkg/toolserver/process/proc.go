@@ -16,11 +16,13 @@ import (
 
 // entry is a process as /proc shows it.
 type entry struct {
-	pid, parent, session int
-	name                 string
-	threads              int
+	pid, parent, group, session int
+	name                        string
+	threads                     int
 	// ended is true for a zombie without threads, which holds nothing but its ID.
 	ended bool
+	// busy is true if it is running, or waiting for a processor or the disk.
+	busy bool
 	// forked is true if it has not executed a program since its fork, and so shares memory with its parent.
 	forked bool
 	mark   mark
@@ -99,7 +101,7 @@ func hasEnded(pid int) bool {
 
 func readEntry(pid int) (_ entry, exists bool) {
 	// The positions of the fields that follow the name. See proc_pid_stat(5).
-	const state, parent, session, flags, threads = 0, 1, 3, 6, 17
+	const state, parent, group, session, flags, threads = 0, 1, 2, 3, 6, 17
 	const forkNoExec = 0x40
 	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	nameStart := bytes.IndexByte(stat, '(') + 1
@@ -110,10 +112,12 @@ func readEntry(pid int) (_ entry, exists bool) {
 	}
 	e := entry{pid: pid, name: string(stat[nameStart:nameEnd]), mark: markOf(pid)}
 	e.parent, _ = strconv.Atoi(fields[parent])
+	e.group, _ = strconv.Atoi(fields[group])
 	e.session, _ = strconv.Atoi(fields[session])
 	e.threads, _ = strconv.Atoi(fields[threads])
 	flagBits, _ := strconv.ParseUint(fields[flags], 10, 32)
 	e.forked = flagBits&forkNoExec != 0
+	e.busy = fields[state] == "R" || fields[state] == "D"
 	e.ended = fields[state] == "Z" && e.threads <= 1
 	return e, true
 }
@@ -130,16 +134,23 @@ func residentKiB(e entry) int {
 	return sumFields(e.pid, "status", "RssAnon:", "RssShmem:")
 }
 
-// privateKiB returns zero if that is not known. Without CAP_SYS_PTRACE, only a process's own user may read its maps.
+// privateKiB returns zero if that is not known.
 func privateKiB(pid int) int {
+	defer assumeOwnerOf(pid)()
+	return sumFields(pid, "smaps_rollup", "Private_Dirty:")
+}
+
+// assumeOwnerOf switches to a process's user if it can. Without CAP_SYS_PTRACE, only that user may look at the
+// process's maps and open files.
+func assumeOwnerOf(pid int) (restore func()) {
 	var process syscall.Stat_t
 	if syscall.Stat(fmt.Sprintf("/proc/%d", pid), &process) == nil && int(process.Uid) != os.Getuid() {
 		owner := &users.User{UID: process.Uid, GID: process.Gid}
 		if restore, err := owner.TryAssume(); err == nil {
-			defer restore()
+			return restore
 		}
 	}
-	return sumFields(pid, "smaps_rollup", "Private_Dirty:")
+	return func() {}
 }
 
 func sumFields(pid int, file string, names ...string) (total int) {

@@ -32,6 +32,11 @@ type Spec struct {
 	// Stdin is the whole input of a process with pipes. Without it, OpenInput keeps the input open for Write.
 	Stdin     io.Reader
 	OpenInput bool
+	// NotLeader gives a process with pipes a group that it does not lead, and no session of its own. The program setsid
+	// forks and exits at once if it leads its group, and otherwise becomes its command.
+	NotLeader bool
+	// BashStartup is a script of at most 2 KiB that bash runs before its command line, instead of the file in BASH_ENV.
+	BashStartup string
 	// Timeout is when the process is killed with its descendants; zero means never.
 	Timeout time.Duration
 	// Deadline is when the process alone is killed; zero means never.
@@ -50,15 +55,20 @@ type Exit struct {
 	KilledByGuard bool
 	// KernelKill is true if the kernel killed any process of the sandbox for lack of memory while this one ran.
 	KernelKill bool
+	// OutputOpen is true if a descendant still had the output open. What it writes later is discarded.
+	OutputOpen bool
+	// FilterCut is true if such a descendant was still working through its input after FilterWait.
+	FilterCut bool
 }
 
 // OutOfMemory reports whether the process probably failed because of the memory limit.
 func (e Exit) OutOfMemory() bool { return e.KilledByGuard || e.KernelKill && e.Code != 0 }
 
-// Process is a command that was started. It leads a session of its own.
+// Process is a command that was started. It has a process group of its own.
 type Process struct {
 	PID int
 
+	group   int
 	mark    mark
 	reaped  chan struct{}
 	status  syscall.WaitStatus // set when reaped is closed
@@ -71,12 +81,16 @@ type Process struct {
 	kernelKillsBefore atomic.Int64
 	killedByGuard     atomic.Bool
 
-	terminal bool
-	stdin    io.Reader
-	input    *os.File      // nil if it has none
-	writing  chan struct{} // full during a write, so that the inputs of two callers are not mixed
+	terminal  bool
+	stdin     io.Reader
+	inputName string        // of the input's pipe, as /proc shows it
+	input     *os.File      // nil if it has none
+	writing   chan struct{} // full during a write, so that the inputs of two callers are not mixed
 
 	line *os.File // the pipe of a long command line; nil if it has none
+
+	filterWait time.Duration
+	outputOpen atomic.Bool
 
 	outputs []outputPipe
 	reading sync.Mutex // held while output is read and delivered
@@ -93,6 +107,7 @@ func (r *Runner) Start(spec Spec) (*Process, error) {
 		terminal:    spec.Terminal != nil,
 		stdin:       spec.Stdin,
 		writing:     make(chan struct{}, 1),
+		filterWait:  FilterWait,
 		deliver:     spec.Output,
 	}
 	p.IgnoreEarlierKills()
@@ -102,7 +117,7 @@ func (r *Runner) Start(spec Spec) (*Process, error) {
 	}
 	childEnds, err := open(spec)
 	if err == nil {
-		err = p.start(spec.Cmd)
+		err = p.start(spec)
 	}
 	for _, file := range childEnds {
 		_ = file.Close()
@@ -132,10 +147,7 @@ func (p *Process) Wait(ctx context.Context) Exit {
 	if p.stdin != nil {
 		go p.feed()
 	}
-	var collecting sync.WaitGroup
-	for _, pipe := range p.outputs {
-		collecting.Go(func() { p.collect(pipe) })
-	}
+	collected := p.collectAll()
 	var exit Exit
 	select {
 	case <-p.reaped:
@@ -145,8 +157,16 @@ func (p *Process) Wait(ctx context.Context) Exit {
 		p.Kill()
 		<-p.reaped
 	}
-	p.releasePipes()
-	collecting.Wait()
+	p.releaseInput()
+	grace := OutputGrace
+	if !p.terminal && !exit.TimedOut {
+		exit.FilterCut = !p.awaitFilters(ctx, collected)
+		grace = 0
+	}
+	p.releaseOutput(grace)
+	<-collected
+	exit.OutputOpen = p.outputOpen.Load()
+	exit.FilterCut = exit.FilterCut && exit.OutputOpen
 	exit.Code = p.status.ExitStatus()
 	if p.status.Signaled() {
 		exit.Code = 128 + int(p.status.Signal())

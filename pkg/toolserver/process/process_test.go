@@ -89,7 +89,7 @@ func TestOutput_AnAttachedReaderGetsAll_AndALateOneIsToldWhatItMissed(t *testing
 }
 
 func TestOutput_ManySmallWrites_AreAllKept_InTheirOrder(t *testing.T) {
-	o := newOutput()
+	o := newOutput(BufferSize)
 	for range BufferSize / 4 {
 		o.write(Stdout, []byte("ab"))
 	}
@@ -171,4 +171,18 @@ func TestExit_AKillByTheKernel_CountsForACommandThatFailedMeanwhile(t *testing.T
 		kills++
 		p.IgnoreEarlierKills()
 	}).OutOfMemory())
+}
+
+func TestTable_AwaitedJobs_HaveALimitOfTheirOwn(t *testing.T) {
+	table := &Table{}
+	for range MaxAwaited {
+		_, err := table.admit(Description{Awaited: true})
+		require.NoError(t, err)
+		table.all = append(table.all, &Job{Asked: Description{Awaited: true}})
+	}
+	_, err := table.admit(Description{Awaited: true})
+	require.ErrorIs(t, err, ErrTooMany)
+	assert.ErrorContains(t, err, "256 commands")
+	_, err = table.admit(Description{})
+	assert.NoError(t, err)
 }

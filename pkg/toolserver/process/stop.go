@@ -16,7 +16,7 @@ const (
 
 // Kill kills the process and all its descendants, also those in another process group or session. It returns when they
 // have ended, so that their ports and locks are free.
-func (p *Process) Kill() { killAndWait(p.PID, p.mark) }
+func (p *Process) Kill() { killAndWait(p.currentGroup(), p.mark) }
 
 // Signal sends a signal to the process's group. SIGKILL works like Kill.
 func (p *Process) Signal(signal syscall.Signal) error {
@@ -26,7 +26,7 @@ func (p *Process) Signal(signal syscall.Signal) error {
 	if signal == syscall.SIGKILL {
 		p.Kill()
 	} else {
-		_ = syscall.Kill(-p.PID, signal) // it may have ended just now
+		p.signalGroup(signal)
 	}
 	return nil
 }
@@ -67,12 +67,12 @@ func (p *Process) Stop(grace time.Duration) {
 	killAndWait(p.leader(), p.mark)
 }
 
-// leader returns the process's ID until it has ended.
+// leader returns the process's group until it has ended.
 func (p *Process) leader() int {
 	if p.checkAlive() != nil && p.mark != 0 { // without a mark, only its session leads to its descendants
 		return noLeader
 	}
-	return p.PID
+	return p.currentGroup()
 }
 
 // signalFamily sends a signal once to each process of a command, and returns them.

@@ -13,6 +13,8 @@ import (
 const (
 	// MaxRunning is how many processes of the table may run at once.
 	MaxRunning = 64
+	// MaxAwaited is how many more may run if their Description has Awaited.
+	MaxAwaited = 256
 	// MaxFinished is how many that have ended are always remembered.
 	MaxFinished = 32
 	// forgetBatch is how many are forgotten at once. That needs a look at /proc, which is too slow for each command.
@@ -26,15 +28,27 @@ var (
 	ErrNotFound = errors.New("no such process")
 	// ErrTooMany means that MaxRunning processes run.
 	ErrTooMany = fmt.Errorf("%d processes are running in this sandbox, which is the limit: kill one, or wait for one to end", MaxRunning)
+
+	errTooManyAwaited = tooManyError(fmt.Sprintf(
+		"%d commands are running in this sandbox, which is the limit: kill one, or wait for one to end", MaxAwaited))
 )
 
-// Description is a command as a caller gave it. It is only listed.
+// tooManyError is an ErrTooMany with another message.
+type tooManyError string
+
+func (e tooManyError) Error() string { return string(e) }
+
+func (tooManyError) Unwrap() error { return ErrTooMany }
+
+// Description is a command as a caller gave it.
 type Description struct {
 	Program string
 	Args    []string
 	Env     map[string]string
 	Dir     string
 	Tag     string
+	// Awaited is for a caller that also starts its foreground commands as jobs, and does not say which those are.
+	Awaited bool
 }
 
 // Job is a process that outlives the request that started it.
@@ -98,10 +112,10 @@ type Table struct {
 func (t *Table) Start(spec Spec, asked Description) (*Job, *Reader, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if len(t.running()) >= MaxRunning {
-		return nil, nil, ErrTooMany
+	output, err := t.admit(asked)
+	if err != nil {
+		return nil, nil, err
 	}
-	output := newOutput()
 	spec.Output = output.write
 	p, err := t.Runner.Start(spec)
 	if err != nil {
@@ -117,6 +131,20 @@ func (t *Table) Start(spec Spec, asked Description) (*Job, *Reader, error) {
 		output.close()
 	}()
 	return job, reader, nil
+}
+
+// admit returns the buffer for a new job. Beyond MaxRunning it is small, so that all buffers fit into memory.
+func (t *Table) admit(asked Description) (*output, error) {
+	alike := slices.DeleteFunc(t.running(), func(job *Job) bool { return job.Asked.Awaited != asked.Awaited })
+	switch {
+	case len(alike) < MaxRunning:
+		return newOutput(BufferSize), nil
+	case !asked.Awaited:
+		return nil, ErrTooMany
+	case len(alike) < MaxAwaited:
+		return newOutput(smallBufferSize), nil
+	}
+	return nil, errTooManyAwaited
 }
 
 func (t *Table) running() []*Job {
