@@ -76,17 +76,23 @@ func TestStart_TimeoutMs_KillsAllDescendants(t *testing.T) {
 	assert.False(t, s.awaitExit(got.pid).DescendantsRunning)
 }
 
-func TestStart_LoginShell_BehavesAsWithoutThePrefixThatRestoresPath(t *testing.T) {
-	s := newSandbox(t, func(s *server) { s.runner.Env.Set("HOME", t.TempDir()) })
+func TestStart_LoginShell_BehavesAsPlainBash_ButKeepsPath(t *testing.T) {
+	s := newSandbox(t, func(s *server) {
+		s.runner.Env.Set("HOME", t.TempDir())
+		s.runner.Env.Set("BASH_ENV", "$HOME/start")
+	})
+	s.sh(`echo 'PROFILED=$(bash -c "echo yes"); greet() { echo hi; }' >~/.profile; echo STARTED=yes >~/start`)
 	const name = "cat /proc/$$/comm" // it is "cat" if bash has replaced itself
 	for _, line := range []string{
 		name, "cd / && " + name, "false || " + name, "cd / && \\\n" + name + "\n", "cd /; " + name,
 		"true; cd / && " + name, "! true && echo no", "set -e; false && true; echo $LINENO",
-		`true && true & wait; echo "$SANDBOX_PATH"`, " # a && b", "",
+		`true && true & wait; echo "$SANDBOX_PATH"`, " # a && b", "", "echo (", "true\nmissing", "ls /proc/$$/fd; :",
+		`echo $? $0 "$BASH_EXECUTION_STRING" $PROFILED $STARTED ${BASH_ENV-unset}; shopt login_shell; greet`,
 	} {
 		want := s.begin(loginShell(line)).finish()
 		got := s.start(loginShell(line)).finish()
 		assert.Equal(t, string(want.stdout), string(got.stdout), line)
+		assert.Equal(t, string(want.stderr), string(got.stderr), line)
 		assert.Equal(t, want.end, got.end, line)
 	}
 	for _, line := range []string{"echo $PATH", "true && echo $PATH", "true && true & echo $PATH"} {

@@ -1,8 +1,10 @@
 package toolserver
 
 import (
+	"bufio"
 	"net/http"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -42,4 +44,13 @@ func TestE2BVariables_YieldToTheImageAndTheCaller(t *testing.T) {
 	assert.Contains(t, s.runAsE2B(printE2B), "true claim image")
 	own := commandInput{Command: printE2B, Env: []string{"E2B_SANDBOX=command"}}
 	assert.Equal(t, "command claim image\n", succeed[commandResult](s, "run_command", own).Stdout)
+}
+
+func TestExecute_ForE2B_AnswersBeforeTheCodeBegins(t *testing.T) {
+	s := newPythonSandbox(t)
+	header := http.Header{"E2b-Sandbox-Id": {"0123"}}
+	answer := s.request(http.MethodPost, "/execute", header, strings.NewReader(`{"code": "1"}`))
+	first, err := bufio.NewReader(answer.Body).ReadString('\n')
+	require.NoError(t, err)
+	assert.Contains(t, first, "keepalive")
 }

@@ -35,6 +35,8 @@ type fullRoot struct {
 	Home string
 	// Workdir is the working folder, and ContainerDir is where the container runtime starts a process.
 	Workdir, ContainerDir string
+	// E2BWorkdir is the default user's home, if Workdir is only the image's choice and the user is not root.
+	E2BWorkdir string
 	// Evaluations is that of the Options.
 	Evaluations bool
 
@@ -112,7 +114,8 @@ func chosenHome() string {
 	return home
 }
 
-// chooseWorkdir takes the default user's home if neither the class nor the image has a working folder, as E2B does.
+// chooseWorkdir takes the default user's home if neither the class nor the image has a working folder. For E2B's SDKs,
+// the image's does not count.
 func (f *fullRoot) chooseWorkdir(ofClass string) (err error) {
 	if f.ContainerDir, err = os.Getwd(); err != nil {
 		return fmt.Errorf("finding the image's working folder: %w", err)
@@ -120,8 +123,13 @@ func (f *fullRoot) chooseWorkdir(ofClass string) (err error) {
 	if ofClass == "" {
 		f.Workdir = f.ContainerDir
 		home := f.homeOf(f.User)
-		if info, err := os.Stat(home); err == nil && info.IsDir() && f.Workdir == "/" && f.User.UID != 0 {
+		if info, err := os.Stat(home); err != nil || !info.IsDir() || f.User.UID == 0 {
+			return nil //nolint:nilerr // a user need not have a home
+		}
+		if f.Workdir == "/" {
 			f.Workdir = home
+		} else {
+			f.E2BWorkdir = home
 		}
 		return nil
 	}

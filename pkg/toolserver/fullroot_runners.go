@@ -39,6 +39,7 @@ func hasFewIDs() bool {
 // image describes the container to a build. uid is that of the Options.
 func (f *fullRoot) image(uid *uint32) *build.Image {
 	image := &build.Image{Env: f.environment(), Workdir: f.ContainerDir, RemoveUser: f.removeUser}
+	image.E2BWorkdir = f.E2BWorkdir
 	image.Env.Unset("HOSTNAME")
 	if f.Home == "" {
 		image.Env.Unset("HOME")

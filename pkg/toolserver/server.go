@@ -121,6 +121,7 @@ type server struct {
 	stopBuild      context.CancelFunc
 	maxSaved       int64
 	sudoUser       string
+	e2bWorkdir     string
 	gitBaseline    string
 	// switching is held while a template replaces the runner, and all that depends on it. No request runs meanwhile.
 	switching sync.Mutex
@@ -279,6 +280,9 @@ func newServer(o Options) (*server, error) {
 	if o.Sudo {
 		s.sudoUser = runner.Files.User.Name
 	}
+	if image != nil {
+		s.e2bWorkdir = image.E2BWorkdir
+	}
 	runner.Shell = runner.FindShell(o.Shell)
 	runner.KernelKills = s.memory.KernelKills
 	s.processes = &process.Table{Runner: runner}
@@ -385,7 +389,7 @@ func (s *server) fronts(serving context.Context) http.Handler {
 	front.New(front.Config{
 		Runner: s.runner, Processes: s.processes, Interpreter: s.interpreter, Memory: s.memory,
 		Metrics: s.metrics, DefaultTimeout: s.defaultTimeout, Serving: serving,
-		Template: s.template, SudoUser: s.sudoUser,
+		Template: s.template, SudoUser: s.sudoUser, E2BWorkdir: s.e2bWorkdir,
 	}).Register(mux)
 	return mux
 }

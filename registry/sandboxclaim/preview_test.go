@@ -3,6 +3,7 @@ package sandboxclaim
 import (
 	"context"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -12,6 +13,8 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/e2bid"
+	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 func TestPreview_OfAPrivateSandbox_IsNotFound_ThoughItsClassAllowsPublicOnes(t *testing.T) {
@@ -25,4 +28,23 @@ func TestPreview_OfAPrivateSandbox_IsNotFound_ThoughItsClassAllowsPublicOnes(t *
 	uid := string(box.Spec.ClaimRef.UID)
 	_, err = p.Preview.Create(p.agent(), uid, &sandbox.SandboxPreview{}, nil, &metav1.CreateOptions{})
 	assert.True(t, apierrors.IsNotFound(err), "%v", err)
+}
+
+func TestPreview_OnlyForASandboxOfE2B_TellsPrivateFromMissing(t *testing.T) {
+	w := newWorld(t, 10)
+	for session, ofE2B := range map[string]bool{"chat": false, e2bid.SessionPrefix + "1": true} {
+		got, err := w.acquire(w.agent(), v1alpha1.AnyClaim, acquireOf(session, "shell/default", 0))
+		require.NoError(t, err)
+		w.becomes(got.ClaimName, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
+		assert.Equal(t, ofE2B, e2bid.IsMarked(got.ClaimUID), got.ClaimUID)
+		isPrivate := func() bool {
+			_, err = w.Preview.Create(w.agent(), string(got.ClaimUID), &sandbox.SandboxPreview{}, nil, nil)
+			return apierrors.HasStatusCause(err, e2bid.CausePrivate)
+		}
+		if ofE2B {
+			require.Eventually(t, isPrivate, waittest.Patience, time.Millisecond, "it reads a cache")
+		}
+		assert.Equal(t, ofE2B, isPrivate())
+		assert.True(t, apierrors.IsNotFound(err), "%v", err)
+	}
 }

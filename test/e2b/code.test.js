@@ -97,3 +97,18 @@ test("other languages are refused", async () => {
   assert.match((await run("1", { language: "r" })).error.value, /not supported/);
   await assert.rejects(sandbox.createCodeContext({ language: "r" }), /not supported/);
 });
+
+test("code says that its sandbox was killed", async () => {
+  const killed = await Sandbox.create({ requestTimeoutMs: 120_000 });
+  let killing;
+  const onStdout = () => void (killing ??= killed.kill());
+  const running = killed.runCode("import time; print('begun'); time.sleep(600)", { onStdout, timeoutMs: 120_000 });
+  await assert.rejects(running, /sandbox was killed/);
+  await killing;
+});
+
+test("a server of the event loop answers between calls", async () => {
+  const serve = "import asyncio\nserver = await asyncio.start_server(lambda _, w: w.write(b'hi\\n'), '127.0.0.1', 8123)";
+  assert.equal((await run(serve)).error, undefined);
+  assert.equal((await sandbox.commands.run("head -n 1 </dev/tcp/127.0.0.1/8123")).stdout, "hi\n");
+});

@@ -82,3 +82,15 @@ test("a terminal has the image's PATH", async () => {
   await until("the terminal shows it", () => screen.includes("/.cargo/bin"));
   await terminal.kill();
 });
+
+test("setsid becomes its command, as at E2B", async () => {
+  const failure = await commands.run("setsid sh -c 'echo hi; exit 3'").catch((error) => error);
+  assert.deepEqual([failure.exitCode, failure.stdout], [3, "hi\n"]);
+});
+
+test("a folder, a file and a missing path get the words of E2B", async () => {
+  await assert.rejects(files.read("/tmp"), /is a directory/);
+  await assert.rejects(files.read("/tmp/missing"), /does not exist/);
+  await assert.rejects(files.list("/etc/passwd"), /not a directory/);
+  await assert.rejects(files.makeDir("/etc/passwd"), /already exists/);
+});

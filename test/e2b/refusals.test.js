@@ -105,7 +105,7 @@ test("a create waits for the slot of a killed sandbox, whose commands say that i
     const sandbox = await Sandbox.create({ ...patient, retries: 0 });
     const sleeping = await sandbox.commands.run("sleep 600", { background: true, timeoutMs: 0 });
     await sandbox.kill();
-    await assert.rejects(sleeping.wait(), /sandbox was killed/);
+    await assert.rejects(sleeping.wait(), /sandbox was killed.* while the request was in/);
   }
   await noneIsLeft();
 });

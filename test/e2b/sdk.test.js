@@ -139,7 +139,7 @@ test("getHost leads to a port, with the traffic token", async () => {
   const server = await commands.run("python3 -m http.server 3000 --bind 127.0.0.1", { background: true });
   const withToken = { "e2b-traffic-access-token": sandbox.trafficAccessToken };
   await until("the server answers", async () => (await statusOf(sandbox.getHost(3000), withToken)) === 200);
-  assert.equal(await statusOf(sandbox.getHost(3000)), 401);
+  assert.equal(await statusOf(sandbox.getHost(3000)), 403);
   await server.kill();
 });
 

@@ -51,6 +51,21 @@ func TestRuntime(t *testing.T) {
 			assert.Contains(t, events, base64.StdEncoding.EncodeToString([]byte("3000000\n")))
 			assert.Contains(t, events, `"exitCode":3`)
 		},
+		"a process substitution is waited for, and a server is not": func(t *testing.T, s *sandbox) {
+			sdk := s.as("")
+			sdk.header.Set("E2b-Sandbox-Id", "id")
+			output := func(line string) string { return sdk.begin("Start", commandLine(line)).finish(t).output }
+			assert.Contains(t, output("bash -c 'echo late > >(sleep 600; cat)'"), "Output may be missing")
+			assert.Empty(t, output("sleep 600 | cat &"))
+		},
+		"a command of E2B's SDKs reads its profile, and does not lead its group": func(t *testing.T, s *sandbox) {
+			home := strings.TrimSpace(s.run("echo WORD=hi >.profile; pwd").Stdout)
+			sdk := s.as("")
+			sdk.header.Set("E2b-Sandbox-Id", "id")
+			const line = `read -r pid _ _ _ group _ </proc/$$/stat; [ $pid != $group ] && echo $WORD`
+			start := object{"cmd": "/bin/bash", "args": []string{"-l", "-c", line}, "envs": object{"HOME": home}}
+			assert.Equal(t, "hi\n", sdk.begin("Start", object{"process": start}).finish(t).output)
+		},
 		"a terminal": func(t *testing.T, s *sandbox) {
 			events := s.stream("/process.Process/Start", object{
 				"process": object{"cmd": "stty", "args": []string{"size"}},

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/e2bid"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 )
@@ -35,6 +36,8 @@ var (
 	ErrInvalidGrant = apierrors.NewUnauthorized(
 		"the sandbox's token or link is missing or not valid, or the credential behind it has expired: ask for a new one")
 )
+
+var errNotRunning = Refuse(ReasonUnreachable, "a running sandbox was not found: it has ended, or was paused")
 
 // Verify is an Authenticate for keys and the tokens of sandboxes, which only the API server can read. It leaves other
 // tokens to authenticate.
@@ -111,6 +114,9 @@ func (g *Gateway) DescribePublic(ctx context.Context, uid types.UID) (v1alpha1.S
 	found, err := g.findPublic(ctx, uid)
 	switch {
 	case apierrors.IsNotFound(err), apierrors.IsConflict(err):
+		if e2bid.IsMarked(uid) && !apierrors.HasStatusCause(err, e2bid.CausePrivate) {
+			return found, errNotRunning
+		}
 		return found, ErrPrivatePreview
 	case err != nil:
 		return found, errors.New(err.Error()) // Its status is about the gateway, and not about the visitor.

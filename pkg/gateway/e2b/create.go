@@ -17,6 +17,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/e2bid"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/edge"
 )
@@ -110,7 +111,7 @@ func (x exchange) session() string {
 
 func sessionFor(key string) string {
 	hash := sha256.Sum256([]byte(key))
-	return fmt.Sprintf("e2b-%x", hash[:16])
+	return fmt.Sprintf("%s%x", e2bid.SessionPrefix, hash[:16])
 }
 
 func timeoutOf(seconds *int32) (time.Duration, error) {

@@ -29,8 +29,9 @@ const (
 	// maxAmended is the size of the largest message that gets a notice.
 	maxAmended = 64 << 10
 
-	// stoppedMessage has the words by which E2B's SDKs recognise a sandbox that does not run.
-	stoppedMessage = "a running sandbox was not found: it has ended, or was paused"
+	// stoppedMessage must not say "was not found", for which E2B's SDKs advise a longer timeout. Older SDKs do so in
+	// any case, so the message itself must say what has happened.
+	stoppedMessage = "the sandbox was killed or paused, or has timed out"
 )
 
 // reportLoss puts an unreported loss into the beginning of an answer, if that has a place for it. Only the result

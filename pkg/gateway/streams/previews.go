@@ -1,15 +1,23 @@
 package streams
 
 import (
+	"cmp"
 	"net/http"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/e2bid"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/edge"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
 )
+
+// e2bPreviewStatuses are those of E2B's proxy, where they differ from ours.
+var e2bPreviewStatuses = map[metav1.StatusReason]int{
+	metav1.StatusReasonUnauthorized: http.StatusForbidden,
+	core.ReasonUnreachable:          http.StatusBadGateway,
+}
 
 // ServePreview serves a request whose Host names a preview.
 func (h *Handler) ServePreview(w http.ResponseWriter, r *http.Request) {
@@ -17,6 +25,9 @@ func (h *Handler) ServePreview(w http.ResponseWriter, r *http.Request) {
 	visit := preview.Visit{Origin: h.Previews.Origin(target), Port: target.Port}
 	if err := h.serveVisit(w, r, visit, target); err != nil {
 		refused := explain(err, core.ErrPrivatePreview)
+		if r.Header.Get(preview.TrafficHeader) != "" || e2bid.IsMarked(target.UID) {
+			refused.Status = cmp.Or(e2bPreviewStatuses[refused.Reason], refused.Status)
+		}
 		w.Header().Set(edge.ReasonHeader, string(refused.Reason))
 		w.Header().Set("Cache-Control", "no-store")
 		http.Error(w, refused.Message, refused.Status)

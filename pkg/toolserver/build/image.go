@@ -1,6 +1,7 @@
 package build
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -18,6 +19,8 @@ type Image struct {
 	// Env has HOME only if the image or the class sets it.
 	Env     process.Environment
 	Workdir string
+	// E2BWorkdir is where the commands of E2B's SDKs start, if that is not the class's working folder.
+	E2BWorkdir string
 	// RemoveUser removes the class's user, and AddUser adds it again unless a step has. Both are nil if the image
 	// has that user.
 	RemoveUser, AddUser func() error
@@ -60,6 +63,9 @@ func (s *steps) removeAdditions() error {
 		s.settings.User = users.Root
 		s.settings.Workdir = s.image.Workdir
 	}
+	if s.recipe.E2B && s.image != nil {
+		s.settings.Workdir = cmp.Or(s.settings.Workdir, s.image.E2BWorkdir)
+	}
 	isStep := func(step snapshotapi.Step) bool { return step.Instruction != "FROM" }
 	onlyCopied := s.stage.Copied && !slices.ContainsFunc(s.stage.Steps, isStep) // a COPY of / must not get our passwd
 	if !s.addsUser() || !s.isWithout(snapshotapi.AddedUser) && !onlyCopied {
@@ -68,7 +74,7 @@ func (s *steps) removeAdditions() error {
 	if err := s.image.RemoveUser(); err != nil {
 		return fmt.Errorf("removing the class's user: %w", err)
 	}
-	if _, err := os.Stat(s.base.Files.Workdir); err != nil { // it was the user's home
+	if _, err := os.Stat(cmp.Or(s.settings.Workdir, s.base.Files.Workdir)); err != nil { // it was the user's home
 		s.settings.Workdir = s.image.Workdir
 	}
 	return nil

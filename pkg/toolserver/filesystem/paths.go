@@ -3,6 +3,7 @@
 package filesystem
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -34,6 +35,32 @@ func (f *Files) Resolve(path string) string {
 		}
 	}
 	return Absolute(f.Workdir, path)
+}
+
+// Follow returns the clean form of an absolute path as the kernel reads it: ".." after a link means the parent of that
+// link's target, and only a folder's name may end in a slash.
+func (f *Files) Follow(path string) (string, error) {
+	const parent = "/../"
+	clean := filepath.Clean(path)
+	if clean == path {
+		return path, nil
+	}
+	defer awaitTurn(f.User).end()
+	if last := strings.LastIndex(path+"/", parent); last >= 0 {
+		folder := path[:last] + parent
+		if err := checkPath(folder, f.User); err != nil {
+			return "", err
+		}
+		followed, err := filepath.EvalSymlinks(folder)
+		if err != nil {
+			return "", err
+		}
+		clean = filepath.Join(followed, (path + "/")[last+len(parent):])
+	}
+	if _, err := os.Lstat(path); errors.Is(err, syscall.ENOTDIR) {
+		return "", err
+	}
+	return clean, nil
 }
 
 // Absolute returns the clean form of a path that may be relative to a folder.

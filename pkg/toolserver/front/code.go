@@ -70,6 +70,12 @@ func (f *Front) execute(w http.ResponseWriter, r *http.Request) error {
 		Code: in.Code, Context: in.ContextID, Language: in.Language, Env: in.EnvVars,
 		Timeout: timeoutOf(in.TimeoutMs.milliseconds), E2B: out.e2b,
 	}
+	if isE2B(ctx) {
+		request.Dir = f.e2bWorkdir()
+		// If the sandbox is killed before an answer has begun, the gateway sends a 502, for which the SDKs advise a
+		// longer timeout.
+		out.write(interpreter.Event{Type: "keepalive"})
+	}
 	if err := f.Interpreter.Run(ctx, request, out.write); errors.Is(err, interpreter.ErrLanguage) {
 		out.refuse("UnsupportedLanguage", err)
 	} else if err != nil {
@@ -186,8 +192,17 @@ func asASCII(text []byte) []byte {
 	return out
 }
 
-func (f *Front) describeContext(c *interpreter.Context) map[string]string {
-	return map[string]string{"id": c.ID, "language": c.Language, "cwd": f.Runner.Files.Resolve(c.Dir)}
+// contextDir returns the absolute form of a context's folder. Code runs as the default user, whomever a request names.
+func (f *Front) contextDir(ctx context.Context, dir string) string {
+	files := *f.Runner.Files
+	if isE2B(ctx) {
+		files.Workdir = f.e2bWorkdir()
+	}
+	return files.Resolve(dir)
+}
+
+func (f *Front) describeContext(ctx context.Context, c *interpreter.Context) map[string]string {
+	return map[string]string{"id": c.ID, "language": c.Language, "cwd": f.contextDir(ctx, c.Dir)}
 }
 
 func (f *Front) createContext(w http.ResponseWriter, r *http.Request) error {
@@ -195,22 +210,22 @@ func (f *Front) createContext(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	c, err := f.Interpreter.CreateFor(in.Language, in.Cwd)
+	c, err := f.Interpreter.CreateFor(in.Language, f.contextDir(r.Context(), in.Cwd))
 	switch {
 	case errors.Is(err, interpreter.ErrTooMany):
 		return err
 	case err != nil: // E2B's SDK shows the message of no other status.
 		writeJSON(w, http.StatusNotFound, errorBody{Code: http.StatusNotFound, Message: err.Error()})
 	default:
-		writeJSON(w, http.StatusOK, f.describeContext(c))
+		writeJSON(w, http.StatusOK, f.describeContext(r.Context(), c))
 	}
 	return nil
 }
 
-func (f *Front) listContexts(w http.ResponseWriter, _ *http.Request) error {
+func (f *Front) listContexts(w http.ResponseWriter, r *http.Request) error {
 	var all []map[string]string
 	for _, c := range f.Interpreter.List() {
-		all = append(all, f.describeContext(c))
+		all = append(all, f.describeContext(r.Context(), c))
 	}
 	writeJSON(w, http.StatusOK, all)
 	return nil

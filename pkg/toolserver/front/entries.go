@@ -9,8 +9,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"connectrpc.com/connect"
-
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/listing"
 )
@@ -60,7 +58,7 @@ func infoOf(ctx context.Context, entry filesystem.Entry) entryInfo {
 		Mode: uint32(entry.Mode().Perm()), Permissions: entry.Mode().String(), Owner: entry.Owner, Group: entry.Group,
 		SymlinkTarget: entry.LinkTarget, IsSymlink: entry.Mode().Type() == fs.ModeSymlink, Metadata: entry.Metadata,
 	}
-	if call, ok := connect.CallInfoForHandlerContext(ctx); ok && fromE2B(call.RequestHeader()) {
+	if isE2B(ctx) {
 		info.Mode = uint32(entry.Target.Perm())
 	}
 	maps.DeleteFunc(info.Metadata, func(key, value string) bool { // a command can store any bytes
@@ -73,7 +71,7 @@ func infoOf(ctx context.Context, entry filesystem.Entry) entryInfo {
 }
 
 func (f *Front) stat(ctx context.Context, in *pathRequest) (*entryResponse, error) {
-	entry, err := filesOf(ctx).Stat(in.Path)
+	entry, err := atPath(ctx, in.Path, statWords, filesOf(ctx).Stat)
 	if err != nil {
 		return nil, err
 	}
@@ -81,22 +79,38 @@ func (f *Front) stat(ctx context.Context, in *pathRequest) (*entryResponse, erro
 }
 
 func (f *Front) makeDir(ctx context.Context, in *pathRequest) (*entryResponse, error) {
-	if err := filesOf(ctx).MakeFolder(in.Path); err != nil {
-		return nil, filesOf(ctx).WithWritableFolders(err)
-	}
-	return f.stat(ctx, in)
+	return atPath(ctx, in.Path, makeDirWords, func(path string) (*entryResponse, error) {
+		if err := filesOf(ctx).MakeFolder(path); err != nil {
+			return nil, filesOf(ctx).WithWritableFolders(err)
+		}
+		return f.stat(ctx, &pathRequest{Path: path})
+	})
 }
 
 func (f *Front) move(ctx context.Context, in *moveRequest) (*entryResponse, error) {
-	to := filesOf(ctx).Resolve(in.Destination) // a move can change what ~ means
-	if err := filesOf(ctx).Move(in.Source, to); err != nil {
-		return nil, filesOf(ctx).WithWritableFolders(err)
+	files := filesOf(ctx)
+	to, err := pathOf(ctx, in.Destination)
+	if err != nil {
+		return nil, statWords.explain(ctx, in.Destination, err)
 	}
-	return f.stat(ctx, &pathRequest{Path: to})
+	to = files.Resolve(to) // a move can change what ~ means
+	return atPath(ctx, in.Source, moveWords, func(from string) (*entryResponse, error) {
+		if isE2B(ctx) && namesFolder(in.Destination) {
+			if source, err := files.Stat(from); err == nil && !source.IsDir() {
+				return nil, invalid("path is a directory: %s: give the file's whole new path", in.Destination)
+			}
+		}
+		if err := files.Move(from, to); err != nil {
+			return nil, files.WithWritableFolders(err)
+		}
+		return f.stat(ctx, &pathRequest{Path: to})
+	})
 }
 
 func (f *Front) listDir(ctx context.Context, in *pathRequest) (*listResponse, error) {
-	entries, err := filesOf(ctx).List(in.Path, in.Depth)
+	entries, err := atPath(ctx, in.Path, listWords, func(path string) ([]filesystem.Entry, error) {
+		return filesOf(ctx).List(path, in.Depth)
+	})
 	list := &listResponse{}
 	for _, entry := range entries {
 		list.Entries = append(list.Entries, infoOf(ctx, entry))
@@ -106,7 +120,9 @@ func (f *Front) listDir(ctx context.Context, in *pathRequest) (*listResponse, er
 
 func (f *Front) remove(ctx context.Context, in *pathRequest) (*empty, error) {
 	files := filesOf(ctx)
-	return &empty{}, files.WithWritableFolders(files.Remove(in.Path, filesystem.RemoveOptions{Force: true}))
+	return atPath(ctx, in.Path, statWords, func(path string) (*empty, error) {
+		return &empty{}, files.WithWritableFolders(files.Remove(path, filesystem.RemoveOptions{Force: true}))
+	})
 }
 
 // list and delete are ours. They do what the tools list_files and remove_file do.

@@ -52,6 +52,8 @@ type Config struct {
 	Template *template.Current
 	// SudoUser is the name of the user to whom the class gives sudo, if any.
 	SudoUser string
+	// E2BWorkdir, unless it is empty, replaces the Runner's working folder for E2B's SDKs. A template's folder wins.
+	E2BWorkdir string
 	// DefaultTimeout is for foreground commands that set none. They are also killed when Serving ends.
 	DefaultTimeout time.Duration
 	Serving        context.Context
@@ -156,7 +158,7 @@ func (f *Front) procedures() map[string]http.Handler {
 
 // admit serves a request as its user, unless there is no such user or too many requests are open.
 func (f *Front) admit(w http.ResponseWriter, r *http.Request, serve handler) error {
-	runner, err := f.runnerFor(r)
+	who, err := f.callerOf(r)
 	if err != nil {
 		return err
 	}
@@ -166,11 +168,14 @@ func (f *Front) admit(w http.ResponseWriter, r *http.Request, serve handler) err
 		open = f.tunnels
 	case "POST " + runProcedure:
 		open = f.commands
+	case "POST " + processService + "Start":
+		if who.e2b { // its SDKs run foreground commands this way
+			open = f.commands
+		}
 	}
 	select {
 	case open <- struct{}{}:
 		defer func() { <-open }()
-		who := caller{runner: runner, files: f.filesFor(r, runner)}
 		return serve(w, r.WithContext(context.WithValue(r.Context(), callerKey{}, who)))
 	default:
 		return errTooManyRequests

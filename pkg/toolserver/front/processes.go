@@ -92,10 +92,13 @@ type endEvent struct {
 	OutOfMemory bool   `json:"outOfMemory,omitempty"`
 	Truncated   bool   `json:"truncated,omitempty"`
 	Notice      string `json:"notice,omitempty"`
+
+	OutputMayBeMissing bool `json:"outputMayBeMissing,omitempty"`
 }
 
 func endOf(exit process.Exit, outOfMemory bool) *endEvent {
 	end := &endEvent{ExitCode: exit.Code, Exited: true, TimedOut: exit.TimedOut, OutOfMemory: outOfMemory}
+	end.OutputMayBeMissing = exit.OutputOpen
 	end.Status = fmt.Sprintf("exit status %d", exit.Code)
 	if outOfMemory {
 		end.Status += ": a process was killed at the sandbox's memory limit"
@@ -115,18 +118,21 @@ var streamNames = map[process.Stream]string{process.Stdout: "stdout", process.St
 func (f *Front) start(ctx context.Context, request *connect.Request[startRequest], stream *connect.ServerStream[processResponse]) error {
 	in := request.Msg
 	asked := process.Description{Program: in.Process.Cmd, Args: in.Process.Args, Env: in.Process.Envs, Dir: in.Process.Cwd, Tag: in.Tag}
-	cmd, err := e2bCommand(runnerOf(ctx), in.Process)
+	asked.Awaited = isE2B(ctx) && in.PTY == nil
+	spec, err := e2bCommand(ctx, in.Process)
 	if err != nil {
 		return err
 	}
-	spec := process.Spec{Cmd: cmd, Terminal: in.PTY.size(), Timeout: timeoutOf(in.TimeoutMs)}
+	spec.Terminal = in.PTY.size()
+	spec.Timeout = timeoutOf(in.TimeoutMs)
+	spec.NotLeader = isE2B(ctx)
 	spec.OpenInput = in.Stdin == nil || *in.Stdin
 	// E2B's SDKs send Connect-Timeout-Ms by default, also for a server in the background. Programs written for E2B rely
 	// on it ending only the process itself.
 	spec.Deadline, _ = ctx.Deadline()
 	p, reader, err := f.Processes.Start(spec, asked)
 	if err != nil {
-		return startError(cmd, filesOf(ctx).WithRemedy(err))
+		return startError(spec.Cmd, filesOf(ctx).WithRemedy(err))
 	}
 	defer reader.Close()
 	return f.follow(ctx, request.Header(), stream, p, reader, processEvent{Start: &startEvent{PID: p.PID}})
@@ -161,6 +167,9 @@ func (f *Front) attach(ctx context.Context, request *connect.Request[processRequ
 	return f.follow(ctx, request.Header(), stream, p, reader, first...)
 }
 
+const filterCutNotice = "Output may be missing, because a process that the command started was still running. " +
+	"End the command with wait, or redirect that process's output."
+
 // follow sends the first events, then a process's output, and then its end. Once the tool server shuts down it ends
 // with an error instead, because an exit code would look like the command's own failure.
 func (f *Front) follow(ctx context.Context, header http.Header, stream *connect.ServerStream[processResponse],
@@ -175,6 +184,9 @@ func (f *Front) follow(ctx context.Context, header http.Header, stream *connect.
 	}
 	sendChunk := func(chunk process.Chunk) error { return send(dataOf(chunk.Stream, chunk.Data)) }
 	err := relay(ctx, header, reader.Next, sendChunk, func() error { return send(processEvent{KeepAlive: &empty{}}) })
+	if f.Serving.Err() != nil && fromE2B(header) { // its older SDKs blame a timeout
+		return fmt.Errorf("%w: the sandbox was killed, paused or restarted", ErrEnding)
+	}
 	if f.Serving.Err() != nil {
 		return ErrEnding
 	}
@@ -184,12 +196,16 @@ func (f *Front) follow(ctx context.Context, header http.Header, stream *connect.
 	if deadline, limited := ctx.Deadline(); limited && !time.Now().Before(deadline) { // the caller expects an error, and not the kill
 		return context.DeadlineExceeded
 	}
+	exit := p.Exit()
 	if fromE2B(header) && !p.HasTerminal() { // E2B's events have no field for a notice
-		if notice := f.Template.AddFailure(""); notice != "" {
+		var notice string
+		if exit.FilterCut {
+			notice = filterCutNotice
+		}
+		if notice = f.Template.AddFailure(notice); notice != "" {
 			_ = send(dataOf(process.Stderr, []byte(notice+"\n"))) // the next send fails too
 		}
 	}
-	exit := p.Exit()
 	return send(processEvent{End: endOf(exit, exit.OutOfMemory())})
 }
 

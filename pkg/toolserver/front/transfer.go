@@ -3,6 +3,7 @@ package front
 import (
 	"cmp"
 	"compress/gzip"
+	"context"
 	"errors"
 	"io"
 	"io/fs"
@@ -22,7 +23,7 @@ import (
 const maxUploadedFiles = 10_000
 
 func (f *Front) download(w http.ResponseWriter, r *http.Request) error {
-	file, err := filesOf(r.Context()).Open(r.URL.Query().Get("path"))
+	file, err := atPath(r.Context(), r.URL.Query().Get("path"), readWords, filesOf(r.Context()).Open)
 	if err != nil {
 		return err
 	}
@@ -97,16 +98,14 @@ func (f *Front) upload(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	options.Metadata = metadataOf(r.Header)
-	files := filesOf(r.Context())
 	written := []writtenFile{}
 	write := func(path string, content io.Reader) error {
 		if path == "" || len(written) == maxUploadedFiles {
 			return invalid("give each file a path, and upload at most %d at once", maxUploadedFiles)
 		}
-		path = files.Resolve(path)
-		file := writtenFile{Name: filepath.Base(path), Type: "file", Path: path, Metadata: options.Metadata}
+		file, err := writeFile(r.Context(), path, content, options)
 		written = append(written, file)
-		return files.WithWritableFolders(files.Write(path, content, options))
+		return err
 	}
 	body, err := bodyOf(r)
 	if err != nil {
@@ -123,6 +122,19 @@ func (f *Front) upload(w http.ResponseWriter, r *http.Request) error {
 		writeJSON(w, http.StatusOK, written)
 	}
 	return err
+}
+
+func writeFile(ctx context.Context, path string, content io.Reader,
+	options filesystem.WriteOptions) (writtenFile, error) {
+	if isE2B(ctx) && namesFolder(path) {
+		return writtenFile{}, invalid(writeWords.wrongType+": name a file in it", path)
+	}
+	files := filesOf(ctx)
+	return atPath(ctx, path, writeWords, func(path string) (writtenFile, error) {
+		path = files.Resolve(path)
+		file := writtenFile{Name: filepath.Base(path), Type: "file", Path: path, Metadata: options.Metadata}
+		return file, files.WithWritableFolders(files.Write(path, content, options))
+	})
 }
 
 func bodyOf(r *http.Request) (io.Reader, error) {

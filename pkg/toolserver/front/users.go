@@ -32,18 +32,30 @@ func (f *Front) runnerFor(r *http.Request) (*process.Runner, error) {
 	if err != nil {
 		return nil, invalidError{err}
 	}
-	if fromE2B(r.Header) {
-		f.startAtHome(runner.Files)
-	}
 	return runner, nil
 }
 
-// startAtHome makes a user's home the working folder, as at E2B, unless the sandbox has another than the default
-// user's home.
-func (f *Front) startAtHome(files *filesystem.Files) {
-	if f.Runner.Files.Workdir == f.Runner.Files.Home && files.CheckFolder(files.Home) == nil {
+// e2bWorkdir returns the working folder of the default user for E2B's SDKs.
+func (f *Front) e2bWorkdir() string {
+	files := f.Runner.Files
+	namedByTemplate := f.Template != nil && f.Template.Get().Workdir != ""
+	if f.E2BWorkdir == "" || namedByTemplate || files.CheckFolder(f.E2BWorkdir) != nil {
+		return files.Workdir
+	}
+	return f.E2BWorkdir
+}
+
+// atHome makes a user's home the working folder, as at E2B, unless the class or a template names another folder.
+func (f *Front) atHome(runner *process.Runner) *process.Runner {
+	files := *runner.Files
+	files.Workdir = f.e2bWorkdir()
+	isOtherUser := files.Home != f.Runner.Files.Home
+	if isOtherUser && files.Workdir == f.Runner.Files.Home && files.CheckFolder(files.Home) == nil {
 		files.Workdir = files.Home
 	}
+	changed := *runner
+	changed.Files = &files
+	return &changed
 }
 
 // checkOnlyUser refuses any other user than that of a sandbox without full root.
@@ -56,20 +68,11 @@ func (f *Front) checkOnlyUser(name string) error {
 		"class with full root (kubectl sandbox init --full-root writes one)", own, name)
 }
 
-// changesFiles has the routes by which E2B's SDKs change files.
-var changesFiles = map[string]bool{
-	"POST /files":                     true,
-	"POST /files/with-metadata":       true,
-	"POST " + fileService + "MakeDir": true,
-	"POST " + fileService + "Move":    true,
-	"POST " + fileService + "Remove":  true,
-}
-
-// filesFor lets E2B's SDKs change every path, as they do at E2B, if their user could do the same with sudo.
-func (f *Front) filesFor(r *http.Request, runner *process.Runner) *filesystem.Files {
+// filesFor lets E2B's SDKs reach every path, as they do at E2B, if their user could do the same with sudo.
+func (f *Front) filesFor(runner *process.Runner) *filesystem.Files {
 	user := runner.Files.User
 	hasSudo := user != nil && user.UID != 0 && user.Name == f.SudoUser
-	if !hasSudo || !fromE2B(r.Header) || !changesFiles[r.Pattern] {
+	if !hasSudo {
 		return runner.Files
 	}
 	files := *runner.Files
@@ -82,12 +85,28 @@ func (f *Front) filesFor(r *http.Request, runner *process.Runner) *filesystem.Fi
 type caller struct {
 	runner *process.Runner
 	files  *filesystem.Files
+	e2b    bool
+}
+
+func (f *Front) callerOf(r *http.Request) (caller, error) {
+	runner, err := f.runnerFor(r)
+	if err != nil {
+		return caller{}, err
+	}
+	if !fromE2B(r.Header) {
+		return caller{runner: runner, files: runner.Files}, nil
+	}
+	runner = f.atHome(runner)
+	return caller{runner: runner, files: f.filesFor(runner), e2b: true}, nil
 }
 
 type callerKey struct{}
 
 // runnerOf returns the Runner of an admitted request's user.
 func runnerOf(ctx context.Context) *process.Runner { return ctx.Value(callerKey{}).(caller).runner }
+
+// isE2B reports whether an admitted request comes from one of E2B's SDKs.
+func isE2B(ctx context.Context) bool { return ctx.Value(callerKey{}).(caller).e2b }
 
 // filesOf returns the files as an admitted request's user sees them.
 func filesOf(ctx context.Context) *filesystem.Files { return ctx.Value(callerKey{}).(caller).files }

@@ -25,8 +25,10 @@ type watchRequest struct {
 	WatcherID    string
 }
 
-func (r *watchRequest) options() filesystem.WatchOptions {
-	return filesystem.WatchOptions{Recursive: r.Recursive, IncludeEntry: r.IncludeEntry}
+func (r *watchRequest) begin(ctx context.Context) (*filesystem.Watcher, error) {
+	return atPath(ctx, r.Path, listWords, func(path string) (*filesystem.Watcher, error) {
+		return filesOf(ctx).Watch(path, filesystem.WatchOptions{Recursive: r.Recursive, IncludeEntry: r.IncludeEntry})
+	})
 }
 
 type fileEvent struct {
@@ -50,7 +52,7 @@ type watchResponse struct {
 }
 
 func (f *Front) watch(ctx context.Context, request *connect.Request[watchRequest], stream *connect.ServerStream[watchResponse]) error {
-	watcher, err := filesOf(ctx).Watch(request.Msg.Path, request.Msg.options())
+	watcher, err := request.Msg.begin(ctx)
 	if err != nil {
 		return err
 	}
@@ -88,7 +90,7 @@ type watcherCreated struct {
 }
 
 func (f *Front) createWatcher(ctx context.Context, in *watchRequest) (*watcherCreated, error) {
-	watcher, err := filesOf(ctx).Watch(in.Path, in.options())
+	watcher, err := in.begin(ctx)
 	if err != nil {
 		return nil, err
 	}

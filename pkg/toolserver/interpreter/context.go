@@ -1,6 +1,7 @@
 package interpreter
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -126,14 +127,14 @@ func (c *Context) close() {
 	c.Restart()
 }
 
-func (c *Context) ensureKernel() (_ *kernel, err error) {
+func (c *Context) ensureKernel(defaultDir string) (_ *kernel, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
 		return nil, ErrNotFound
 	}
 	if c.kernel == nil {
-		c.kernel, err = c.interpreter.startKernel(c.program, c.Dir)
+		c.kernel, err = c.interpreter.startKernel(c.program, cmp.Or(c.Dir, defaultDir))
 	}
 	return c.kernel, err
 }
@@ -152,7 +153,7 @@ func (c *Context) run(ctx context.Context, request Request, emit func(Event)) er
 		emit(timedOut(failure(ErrorTimeout, "the code did not run, because earlier code of its context was still running")))
 		return ctx.Err()
 	}
-	k, err := c.ensureKernel()
+	k, err := c.ensureKernel(request.Dir)
 	if err != nil {
 		return err
 	}

@@ -114,6 +114,8 @@ type Request struct {
 	Context string
 	// Language is empty for that of the context.
 	Language string
+	// Dir is where a context without a folder of its own starts, if it does not run yet; empty for the working folder.
+	Dir string
 	// Env has variables for this code only.
 	Env map[string]string
 	// Timeout is when the code is interrupted. It includes the wait for earlier code of the context. Zero means never.

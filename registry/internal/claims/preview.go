@@ -14,6 +14,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/e2bid"
 	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
@@ -35,7 +36,8 @@ func (*PreviewREST) New() runtime.Object { return &sandbox.SandboxPreview{} }
 
 func (*PreviewREST) Destroy() {} // the main resource destroys the store
 
-// Create gives the same answer for a sandbox that is private, that does not run, and that does not exist.
+// Create gives the same answer for a sandbox that is private, that does not run, and that does not exist. Only for a
+// sandbox of E2B's SDKs does it tell the first case from the others.
 func (r *PreviewREST) Create(ctx context.Context, uid string, _ runtime.Object, _ rest.ValidateObjectFunc, _ *metav1.CreateOptions) (runtime.Object, error) {
 	options := &internalversion.ListOptions{FieldSelector: fields.OneTermEqualSelector(uidField, uid), ResourceVersion: txn.FromCache}
 	list, err := r.claims.Main.List(request.WithNamespace(WithoutSubresource(ctx), metav1.NamespaceAll), options)
@@ -43,11 +45,17 @@ func (r *PreviewREST) Create(ctx context.Context, uid string, _ runtime.Object, 
 		return nil, fmt.Errorf("looking for a public preview: %w", err)
 	}
 	found, unknown := list.(*sandbox.SandboxClaimList).Items, apierrors.NewNotFound(sandbox.Resource("sandboxclaims"), uid)
-	if len(found) != 1 || !found[0].Spec.PublicPreviews {
+	if len(found) != 1 {
 		return nil, unknown
 	}
 	claim := &found[0]
 	if state, _ := lifecycle.StateOf(Versioned(claim)); state != v1alpha1.StateRunning {
+		return nil, unknown
+	}
+	if !claim.Spec.PublicPreviews {
+		if e2bid.IsMarked(claim.UID) {
+			unknown.ErrStatus.Details.Causes = []metav1.StatusCause{{Type: e2bid.CausePrivate}}
+		}
 		return nil, unknown
 	}
 	s, addresses, err := r.touch.findPod(request.WithNamespace(ctx, claim.Namespace), claim, "visitors of "+claim.Namespace)

@@ -23,6 +23,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
+	"github.com/altairalabs/omnia-sandboxes/internal/e2bid"
 	"github.com/altairalabs/omnia-sandboxes/internal/jsonlog"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
@@ -42,6 +43,7 @@ var _ rest.RESTGracefulDeleteStrategy = strategy{}
 func (s strategy) PrepareForCreate(ctx context.Context, obj runtime.Object) {
 	claim := obj.(*sandbox.SandboxClaim)
 	now := s.clock.Now()
+	claim.UID = e2bid.For(claim.Spec.SessionID, claim.UID)
 	claim.Generation = 1
 	claim.Status = sandbox.SandboxClaimStatus{QueuedAt: &metav1.MicroTime{Time: now}}
 	if claim.Spec.Enrolment == nil { // whoever signs in is known only by a pseudonym

@@ -90,6 +90,11 @@ class Processes(unittest.TestCase):
         self.assertEqual(self.commands.run(line, stdin="input").stdout, "3000000\ninput")
         self.assertEqual(self.commands.run(line, stdin="input", background=True).wait().stdout, "3000000\ninput")
 
+    def test_a_result_says_if_output_may_be_missing(self):
+        self.assertFalse(self.commands.run("true").output_may_be_missing)
+        self.assertTrue(self.commands.run("sleep 600 &").output_may_be_missing)
+        self.assertTrue(self.commands.run("sleep 600 &", background=True).wait().output_may_be_missing)
+
     def test_a_handle_keeps_the_order_of_concurrent_calls(self):
         async def main():
             sandbox = AsyncSandbox(self.sandbox)

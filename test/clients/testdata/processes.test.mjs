@@ -22,6 +22,11 @@ test("a long command line runs", async () => {
   assert.equal((await job.wait()).stdout, "140000\n");
 });
 
+test("a result says if output may be missing", async () => {
+  assert.equal((await commands.run("sleep 600 &")).outputMayBeMissing, true);
+  assert.equal((await commands.run("true")).outputMayBeMissing, undefined);
+});
+
 test("a wait that follows at once gets all output without a callback", async () => {
   const size = 5_000_000;
   const cmd = `head -c ${size} /dev/zero`;

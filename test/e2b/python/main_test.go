@@ -1,5 +1,5 @@
 // Package python tests E2B's Python SDKs, and the frameworks that are built on them, against the real server, gateway
-// and tool server. It installs some 150 packages, so only make test-full runs it.
+// and tool server. It installs some 250 packages, so only make test-full runs it.
 package python
 
 import (
@@ -42,6 +42,8 @@ func TestPython(t *testing.T) {
 		"Smolagents":                        {"newest", harness.DataImage, "test_smolagents.py"},
 		"Smolagents_WithoutIPython":         {"newest", harness.NewestPythonImage, "test_smolagents.py"},
 		"DeepagentsAndLangChainsOwnSuite":   {"newest", harness.DataImage, "test_deepagents.py"},
+		"EnvdsAnswers":                      {"newest", harness.Image, "test_envd.py"},
+		"PydanticAIsOwnSuite":               {"pydantic", harness.Image, "test_pydantic_ai.py"},
 		"OpenAIAgents_WithTheSDKThatItPins": {"openai", harness.Image, "test_openai_agents.py"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -49,7 +51,8 @@ func TestPython(t *testing.T) {
 			if test.image != harness.Image {
 				harness.RequireConda(t)
 			}
-			output := harness.NewNamespace(t, "--e2b", "--image", test.image).Run(pytest, test.environment, test.file)
+			const script = "export E2B_MAX_CONNECTIONS=300; " + pytest // without TLS, each command takes a connection
+			output := harness.NewNamespace(t, "--e2b", "--image", test.image).Run(script, test.environment, test.file)
 			t.Log(output)
 			assert.Regexp(t, `[1-9]\d* passed`, output)
 		})
@@ -62,6 +65,19 @@ func TestPython_FullRoot(t *testing.T) {
 	output := ns.Run(pytest, "newest", "test_root.py")
 	t.Log(output)
 	assert.Regexp(t, `[1-9]\d* passed`, output)
+}
+
+// The image has the working folder /app, which E2B's clients do not expect.
+func TestPython_FullRoot_InAnImageWithAWorkdir(t *testing.T) {
+	t.Parallel()
+	for environment, file := range map[string]string{"adk": "test_adk.py", "newest": "test_envd_root.py"} {
+		t.Run(file, func(t *testing.T) {
+			ns := harness.NewNamespace(t, "--e2b", "--full-root", "--snapshots", "--image", harness.AppImage)
+			output := ns.Run(pytest, environment, file)
+			t.Log(output)
+			assert.Regexp(t, `[1-9]\d* passed`, output)
+		})
+	}
 }
 
 func TestPython_Snapshots(t *testing.T) {

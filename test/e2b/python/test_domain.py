@@ -42,5 +42,5 @@ def test_a_command_of_a_killed_sandbox(sdk):
     killed = sdk.Sandbox.create(request_timeout=PATIENCE)
     command = killed.commands.run("sleep 600", background=True, timeout=0)
     killed.kill()
-    with pytest.raises(e2b.TimeoutException, match="has ended|is ending"):
+    with pytest.raises(e2b.TimeoutException, match="sandbox was killed"):
         command.wait()

@@ -189,7 +189,7 @@ def test_git(sandbox):
 def test_get_host_leads_to_a_port_with_the_traffic_token(sandbox):
     server = sandbox.commands.run("python3 -m http.server 3000 --bind 127.0.0.1", background=True)
     until(lambda: status_of(sandbox.get_host(3000), {"e2b-traffic-access-token": sandbox.traffic_access_token}) == 200)
-    assert status_of(sandbox.get_host(3000)) == 401
+    assert status_of(sandbox.get_host(3000)) == 403
     server.kill()
 
 
