@@ -188,7 +188,7 @@ func register() {
 	got.addRoutes("g", []*ast.File{file})
 	assert.ElementsMatch(t, []string{
 		"g POST /api/end/{}", "g POST /api/link/{}", "g /mcp/{}", "g /mcp/{}/{$}", "g /process.Process/Start",
-		"g GET /files", "g parameter path", "g header Omnia-Session",
+		"g POST /process.Process/Start", "g GET /files", "g parameter path", "g header Omnia-Session",
 	}, slices.Collect(maps.Keys(got)))
 }
 

@@ -24,10 +24,11 @@ var routeFolders = map[string][]string{
 
 var (
 	// routeText matches a pattern of http.ServeMux that has a method or is for MCP, and a procedure of Connect RPC.
-	routeText  = regexp.MustCompile(`^((GET|POST|PUT|PATCH|DELETE) /\S*|/mcp(/\{\S+)?|/[a-z]+\.[A-Z]\w+/\w+)$`)
-	wildcard   = regexp.MustCompile(`\{\w+\}`)
-	headerText = regexp.MustCompile(`^Omnia(-[A-Z]\w*)+$`)
-	queryRead  = regexp.MustCompile(`(^query|\.Query\(\))\.(Get|Has)$`)
+	routeText     = regexp.MustCompile(`^((GET|POST|PUT|PATCH|DELETE) /\S*|/mcp(/\{\S+)?|/[a-z]+\.[A-Z]\w+/\w+)$`)
+	procedureText = regexp.MustCompile(`^/[a-z]+\.[A-Z]\w+/\w+$`)
+	wildcard      = regexp.MustCompile(`\{\w+\}`)
+	headerText    = regexp.MustCompile(`^Omnia(-[A-Z]\w*)+$`)
+	queryRead     = regexp.MustCompile(`(^query|\.Query\(\))\.(Get|Has)$`)
 )
 
 // readRoutes reads the routes, query parameters and headers of the gateway and the tool server. It takes them from the
@@ -98,6 +99,10 @@ func (p promises) addRouteText(server, text string) {
 	switch {
 	case routeText.MatchString(text):
 		p[server+" "+wildcard.ReplaceAllString(text, "{}")] = "" // callers do not see a wildcard's name
+		// The source may name a procedure with or without its method, which is always POST.
+		if procedureText.MatchString(text) {
+			p[server+" POST "+text] = ""
+		}
 	case headerText.MatchString(text):
 		p[server+" header "+text] = ""
 	}
