@@ -64,7 +64,11 @@ func (w *world) endAndAwaitCleaning(claim *v1alpha1.SandboxClaim) {
 
 func (r restored) usesReusedPod() {
 	claim := r.replaced(reused, reused+"/default")
-	assert.EqualValues(r.t, 1, claim.Status.Reuses)
+	assert.Zero(r.t, claim.Status.Reuses, "its new pod has served no other claim")
+	s, err := r.Sandbox.SandboxV1alpha1().Sandboxes(r.namespace).
+		Get(r.t.Context(), claim.Status.SandboxName, metav1.GetOptions{})
+	require.NoError(r.t, err)
+	assert.EqualValues(r.t, 1, s.Spec.Reuses)
 	assert.Equal(r.t, "runs\n", r.runIn(r.Credentials.Key, reused, "echo runs"))
 }
 

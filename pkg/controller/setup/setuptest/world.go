@@ -78,6 +78,7 @@ func New(t *testing.T, objects ...client.Object) *World {
 	w := &World{
 		T: t, Now: clocktesting.NewFakeClock(Began), Fails: map[string]error{}, Before: map[string]func(client.Object){}, Lags: map[string]client.Object{},
 		host: newStore(hostScheme).WithIndex(&corev1.Pod{}, "spec.hostNetwork", onHostNetwork).
+			WithIndex(&corev1.Node{}, "metadata.name", func(n client.Object) []string { return []string{n.GetName()} }).
 			WithIndex(&corev1.Event{}, "involvedObject.uid", func(e client.Object) []string { return []string{string(e.(*corev1.Event).InvolvedObject.UID)} }).
 			WithIndex(&corev1.Event{}, "reason", func(e client.Object) []string { return []string{e.(*corev1.Event).Reason} }).
 			WithIndex(&corev1.Event{}, "involvedObject.name", func(e client.Object) []string { return []string{e.(*corev1.Event).InvolvedObject.Name} }).Build(),
