@@ -149,7 +149,8 @@ func TestStream_WhoseSandboxEnds_IsNotTakenForWhole(t *testing.T) {
 func TestStream_WhoseSandboxEnds_SaysSoToE2BsSDKs(t *testing.T) {
 	read, err := readWhileEnding(t, envelope("{}"), "E2b-Sandbox-Id", "1")
 	require.NoError(t, err)
-	assert.Regexp(t, `"code":"unavailable".*was not found: it has ended`, string(read))
+	assert.Regexp(t, `"code":"unavailable".*the sandbox was killed`, string(read))
+	assert.NotContains(t, string(read), "was not found", "the SDKs would advise a longer timeout")
 }
 
 func TestUpload_RefusedBeforeItsEnd_ClosesTheConnection(t *testing.T) {

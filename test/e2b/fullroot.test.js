@@ -14,7 +14,7 @@ const prints = async (command, more) => (await sandbox.commands.run(command, mor
 after(() => sandbox.kill());
 
 test("the default user has sudo", async () => {
-  assert.equal(await prints("echo $(whoami) $HOME $PWD $(sudo whoami)"), "user /home/user /app root");
+  assert.equal(await prints("echo $(whoami) $HOME $PWD $(sudo whoami)"), "user /home/user /home/user root");
   await prints("sudo apt-get update && sudo apt-get install --yes tmux", { timeoutMs: 300_000 });
   assert.match(await prints("tmux -V"), /^tmux \d/);
 });
@@ -26,7 +26,8 @@ test("commands and files take a user", async () => {
 
   await sandbox.files.write("/root/secret", "of root", { user: "root" });
   assert.equal(await sandbox.files.read("/root/secret", { user: "root" }), "of root");
-  await assert.rejects(sandbox.files.read("/root/secret"), /permission denied/i);
+  assert.equal(await sandbox.files.read("/root/secret"), "of root");
+  await assert.rejects(sandbox.files.read("/root/secret", { user: "agent" }), /permission denied/i);
   await sandbox.files.write("/app/a.txt", "text");
   assert.equal(await prints("stat -c %U /app /app/a.txt"), "root\nuser");
 });

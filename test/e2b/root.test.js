@@ -57,9 +57,9 @@ test("files have the home, the owner and the permissions of their user", async (
   }
 });
 
-test("the user with sudo changes any path and owns what it writes, but its commands do not", async () => {
+test("the user with sudo reaches any path and owns what it writes, but its commands do not", async () => {
   await commands.run("mkdir -m 700 /closed && echo old > /closed/old && touch /closed/other", root);
-  await assert.rejects(files.read("/closed/old"), /permission denied/i);
+  assert.equal(await files.read("/closed/old"), "old\n");
   await files.write("/closed/old", "new");
   await files.write("/closed/a/b.txt", "text");
   await files.makeDir("/closed/c");
