@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 )
@@ -80,5 +81,5 @@ func atPath[T any](ctx context.Context, path string, words envdWords, operate fu
 // namesFolder reports whether a path can only mean a folder, because of how it ends.
 func namesFolder(path string) bool {
 	_, name := filepath.Split(path)
-	return path != "" && (name == "" || name == "." || name == "..")
+	return path != "" && slices.Contains([]string{"", ".", ".."}, name)
 }

@@ -37,7 +37,8 @@ func e2bCommand(ctx context.Context, asked processConfig) (spec process.Spec, er
 	if wantsBash && runner.FindShell(bash) != bash {
 		asked.Cmd = runner.Shell
 	}
-	if asked.Cwd, err = pathOf(ctx, asked.Cwd); err != nil {
+	asked.Cwd, err = pathOf(ctx, asked.Cwd)
+	if err != nil {
 		return spec, invalidError{err}
 	}
 	spec.Cmd, err = plainCommand(runner, asked)

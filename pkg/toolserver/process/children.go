@@ -82,16 +82,18 @@ func giveFilesToUser(cmd *exec.Cmd) {
 	}
 }
 
-func (p *Process) startListed(cmd *exec.Cmd) (err error) {
+func (p *Process) startListed(cmd *exec.Cmd) error {
 	startReaper()
 	starting.RLock()
 	defer starting.RUnlock()
 	children.Lock()
 	defer children.Unlock()
 	if cmd.SysProcAttr.Setpgid {
-		if cmd.SysProcAttr.Pgid, err = newGroup(); err != nil {
+		group, err := newGroup()
+		if err != nil {
 			return err
 		}
+		cmd.SysProcAttr.Pgid = group
 	}
 	p.mark = markNextChild()
 	defer unmarkSelf()
