@@ -64,7 +64,7 @@ func (p *pass) deleteSecrets(ctx context.Context) error {
 	if s.Status.StartedAt == nil || agentsession.InClaimMode(s) || secretsDeleted(s) {
 		return nil
 	}
-	if err := p.DeleteSecrets(ctx, s.Namespace, p.secretNames()...); err != nil {
+	if err := p.DeleteSecrets(ctx, s.Namespace, secretNames(s)...); err != nil {
 		return err
 	}
 	agentsession.SetCondition(s, v1alpha1.ConditionTokenReady, false, v1alpha1.ReasonWithdrawn,

@@ -43,8 +43,8 @@ func (p *pass) secrets() corev1client.SecretInterface {
 	return p.Uncached.CoreV1().Secrets(p.session.Namespace)
 }
 
-func (p *pass) secretNames() []string {
-	sandbox := ownSandboxName(p.session)
+func secretNames(s *v1alpha1.AgentSession) []string {
+	sandbox := ownSandboxName(s)
 	return []string{hostobjects.TokenSecretName(sandbox), hostobjects.InputSecretName(sandbox)}
 }
 
@@ -62,7 +62,7 @@ func (p *pass) checkCredentials(ctx context.Context) {
 		return
 	}
 	p.requeueIn(maxPoll) // a pod that does not start may lack a Secret, and those are not watched
-	for _, name := range p.secretNames() {
+	for _, name := range secretNames(p.session) {
 		if _, err := p.secrets().Get(ctx, name, metav1.GetOptions{}); apierrors.IsNotFound(err) {
 			agentsession.SetNoToken(s, v1alpha1.ReasonTokenPending, fmt.Sprintf("Secret %s was deleted", name), p.Now)
 		}
