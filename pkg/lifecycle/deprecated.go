@@ -26,3 +26,8 @@ func PromotionTask(version *v1alpha1.ProjectVersion, limits task.Limits) task.Pr
 func SetAnswer(version *v1alpha1.ProjectVersion, answer task.Answer, changes []task.Change, now time.Time) {
 	Files{Now: now}.SetAnswer(version, answer, changes)
 }
+
+// JoiningGroup means that a Sandbox has yet to reach the other members of its networks.
+//
+// Deprecated: Use PeersUnreached.
+func JoiningGroup(attempt Transfer) Obstacle { return PeersUnreached(attempt.Waiting) }

@@ -165,11 +165,11 @@ func MemberNotRunning(name string, pod PodObserved) Obstacle {
 	return Obstacle{v1alpha1.ReasonWaitingForGroup, message}
 }
 
-// JoiningGroup means that a Sandbox has yet to reach the other members of its networks.
-func JoiningGroup(attempt Transfer) Obstacle {
+// PeersUnreached means that a Sandbox has yet to reach the other members of its networks. The cause may be empty.
+func PeersUnreached(cause string) Obstacle {
 	message := "connecting to the other members of its group"
-	if attempt.Waiting != "" {
-		message += ": " + attempt.Waiting + ". If this lasts although they run, check that the network plugin " +
+	if cause != "" {
+		message += ": " + cause + ". If this lasts although they run, check that the network plugin " +
 			"supports port ranges (endPort) in NetworkPolicies"
 	}
 	return Obstacle{v1alpha1.ReasonWaitingForGroup, message}

@@ -140,9 +140,10 @@ type Transfer struct {
 	StartedAt       time.Time
 	// Warning is a sentence that names what the snapshot lacks; empty if it lacks nothing.
 	Warning string
-	// Steps is set when the steps of a build have ended, or its time is over.
+
+	// Deprecated: The server no longer sets Steps.
 	Steps snapshotapi.BuildState
-	// Original is set when the container of a new, reusable pod has been opened. If it is empty, Warning says why.
+	// Deprecated: The server no longer sets Original.
 	Original string
 }
 

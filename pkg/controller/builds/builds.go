@@ -14,6 +14,7 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/keymutex"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -23,9 +24,10 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/tasks"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/transfers"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 )
 
 const (
@@ -39,7 +41,7 @@ const (
 // Reconciler reconciles SandboxBuilds.
 type Reconciler struct {
 	setup.Clusters
-	steps transfers.Table
+	steps tasks.Table[types.UID, snapshotapi.BuildState]
 	// namespaces lets only one build of a namespace decide at a time, so that equal ones do the work once.
 	namespaces keymutex.KeyMutex
 }

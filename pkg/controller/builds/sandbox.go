@@ -16,6 +16,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/stages"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/tasks"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/portproxy"
@@ -128,25 +129,25 @@ func (r *Reconciler) findPod(ctx context.Context, s *v1alpha1.Sandbox) (_ snapsh
 	return target, image.ID, nil
 }
 
-func (r *Reconciler) stepsOf(build *v1alpha1.SandboxBuild) *lifecycle.Transfer {
+func (r *Reconciler) stepsOf(build *v1alpha1.SandboxBuild) *tasks.State[snapshotapi.BuildState] {
 	return r.steps.Get(client.ObjectKeyFromObject(build), build.Status.ClaimUID)
 }
 
 // runSteps starts the steps, or reports how they go.
 func (r *Reconciler) runSteps(build *v1alpha1.SandboxBuild, h *held, snapshots []*v1alpha1.SandboxSnapshot) error {
-	transfer := r.stepsOf(build)
+	task := r.stepsOf(build)
 	switch {
-	case transfer == nil:
+	case task == nil:
 		run := &stepsRun{Reconciler: r, build: build.DeepCopy(), sandbox: h.sandbox}
 		run.uploads = uploadsOf(build, snapshots)
 		r.steps.Run(client.ObjectKeyFromObject(build), build.Status.ClaimUID, run.attempt)
 		report(build, v1alpha1.ReasonBuilding, errStepsRunning.Error())
-	case transfer.Failure != nil:
-		return transfer.Failure
-	case !transfer.Done:
-		report(build, v1alpha1.ReasonBuilding, cmp.Or(transfer.Waiting, errStepsRunning.Error()))
+	case task.Failure != nil:
+		return task.Failure
+	case !task.Done:
+		report(build, v1alpha1.ReasonBuilding, cmp.Or(task.Waiting, errStepsRunning.Error()))
 	default:
-		state := transfer.Steps
+		state := task.Result
 		lifecycle.AppendLog(&build.Status, state.Log)
 		build.Status.FailedStep = state.FailedStep
 		if !state.Ended {
@@ -193,13 +194,13 @@ func uploadsOf(build *v1alpha1.SandboxBuild, snapshots []*v1alpha1.SandboxSnapsh
 }
 
 // attempt succeeds when the steps have ended, or the build's time is over.
-func (s *stepsRun) attempt(ctx context.Context, _ func(int64)) (lifecycle.Transfer, error) {
+func (s *stepsRun) attempt(ctx context.Context, _ func(snapshotapi.BuildState)) (snapshotapi.BuildState, error) {
 	if s.timeLeft(s.build) <= 0 {
-		return lifecycle.Transfer{Steps: s.last}, nil
+		return s.last, nil
 	}
 	pod, _, err := s.findPod(ctx, s.sandbox)
 	if err != nil {
-		return lifecycle.Transfer{}, err
+		return snapshotapi.BuildState{}, err
 	}
 	state, err := portproxy.AwaitBuild(ctx, pod)
 	if err == nil && !state.Started {
@@ -208,13 +209,13 @@ func (s *stepsRun) attempt(ctx context.Context, _ func(int64)) (lifecycle.Transf
 		}
 	}
 	if err != nil {
-		return lifecycle.Transfer{}, err
+		return snapshotapi.BuildState{}, err
 	}
 	s.last = state
 	if !state.Ended {
-		return lifecycle.Transfer{}, errStepsRunning
+		return snapshotapi.BuildState{}, errStepsRunning
 	}
-	return lifecycle.Transfer{Steps: state}, nil
+	return state, nil
 }
 
 func (s *stepsRun) start(ctx context.Context, pod snapshotapi.Pod) error {

@@ -21,8 +21,8 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/claimstatus"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/tasks"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/transfers"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/spans"
 )
@@ -37,7 +37,7 @@ type Reconciler struct {
 	// refusedSince has the time since when the promotion before a claim's end cannot be created, by the claim's namespace and name.
 	refusedSince sync.Map
 	// reports has the calls to tool servers whose suspension has failed.
-	reports transfers.Table
+	reports tasks.Table[failureReport, tasks.None]
 }
 
 var _ reconcile.Reconciler = &Reconciler{}

@@ -11,8 +11,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/tasks"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/transfers"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/portproxy"
 )
@@ -81,21 +81,21 @@ func (r *Reconciler) reportFailure(claim *v1alpha1.SandboxClaim, s *v1alpha1.San
 }
 
 // sendReport succeeds at once if there is no container, because nothing is stopped then. The Sandbox may be nil.
-func (r *Reconciler) sendReport(s *v1alpha1.Sandbox, suspension int64, refusal string) transfers.Attempt {
-	return func(ctx context.Context, _ func(int64)) (none lifecycle.Transfer, _ error) {
+func (r *Reconciler) sendReport(s *v1alpha1.Sandbox, suspension int64, refusal string) tasks.Attempt[tasks.None] {
+	return tasks.Call(func(ctx context.Context) error {
 		if s == nil {
-			return none, nil
+			return nil
 		}
 		pod := &corev1.Pod{}
 		if err := r.Host.Live.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: s.Status.PodName}, pod); err != nil {
-			return none, client.IgnoreNotFound(err)
+			return client.IgnoreNotFound(err)
 		}
 		target, _, runs := r.ToolServerOf(s, pod)
 		if !runs {
-			return none, nil
+			return nil
 		}
-		return none, portproxy.ReportFailedSuspension(ctx, target, suspension, refusal)
-	}
+		return portproxy.ReportFailedSuspension(ctx, target, suspension, refusal)
+	})
 }
 
 // waitingToSuspend returns the request for the claim whose suspension has waited for this snapshot.

@@ -59,7 +59,7 @@ func (w *diskWorld) newLeader() {
 	w.r = &Reconciler{Clusters: w.Clusters}
 	w.r.Workspaces.SessionRetention = retention
 	w.r.Snapshots.SuspensionRetryTime = retryTime
-	w.awaitQueued = w.StartTransfers(&w.r.reports)
+	w.awaitQueued = w.StartTasks(&w.r.reports)
 }
 
 func (w diskWorld) changeSandbox(change func(*v1alpha1.Sandbox)) *v1alpha1.Sandbox {

@@ -56,7 +56,7 @@ func TestDisruption_SaysWhatIsGoneAndWhy(t *testing.T) {
 			last.Status.Conditions = []corev1.PodCondition{
 				{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue, Reason: "EvictionByEvictionAPI", Message: "drained"},
 			}
-			w.r.rememberLastState().Delete(event.TypedDeleteEvent[*corev1.Pod]{Object: last})
+			w.r.pods.RememberLastState().Delete(event.TypedDeleteEvent[*corev1.Pod]{Object: last})
 			w.EndPod(last.Name)
 			w.Delete(last.Name, &corev1.Pod{})
 		},

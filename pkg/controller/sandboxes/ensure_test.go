@@ -2,6 +2,7 @@ package sandboxes
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -291,11 +292,12 @@ func TestAllowedService_OnHostNetwork_IsCheckedAgainAlsoWhileTheNextPodIsInBacko
 	w := readyWorld(t, allowsMirror)
 	w.Create(mirror(), &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: setuptest.Namespace, Name: "mirror-0", Labels: mirror().Spec.Selector},
 		Spec: corev1.PodSpec{HostNetwork: true}})
-	for range 8 { // until the delay is longer than hostNetworkTTL
-		w.r.replacements.Next(string(w.sandbox().UID), w.Now.Now())
+	for i := range 9 { // until the delay is longer than hostNetworkTTL
+		w.Now.Step(minBackoff << max(0, min(i-1, 6)))
+		w.pod(fmt.Sprint("-", i), evicted)
+		w.settle()
 	}
-	w.pod("-0", evicted)
-	w.settle()
+	require.Equal(t, w.name+"-8", w.status().PodName)
 	_, again, err := w.look()
 	require.NoError(t, err)
 	assert.Equal(t, hostNetworkTTL, again)

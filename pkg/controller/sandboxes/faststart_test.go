@@ -10,7 +10,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
@@ -23,22 +22,22 @@ import (
 // toolWorld has a Sandbox with the tool server that must wait for its policy, and node-1, on which image volumes work.
 type toolWorld struct {
 	*world
-	secrets chan string // that tool servers were asked with
-	serves  chan struct{}
-	queued  chan reconcile.Request
+	secrets     chan string // that tool servers were asked with
+	serves      chan struct{}
+	awaitQueued func()
 }
 
 func newToolWorld(t *testing.T) *toolWorld {
-	w := &toolWorld{secrets: make(chan string, 10), serves: make(chan struct{}), queued: make(chan reconcile.Request, 10)}
+	w := &toolWorld{secrets: make(chan string, 10), serves: make(chan struct{})}
 	w.world = newWorld(t, func(s *v1alpha1.Sandbox) {
 		s.Spec.Class.ToolServer, s.Spec.Class.Readiness = &v1alpha1.ToolServer{}, nil
 	})
 	w.r.Network.Await, w.r.Platform.ImageVolumes = lifecycle.AwaitAlways, true
-	w.r.found.ImageVolumes = func(nodes []hostobjects.Node, _ bool) (bool, bool) {
+	w.found.ImageVolumes = func(nodes []hostobjects.Node, _ bool) (bool, bool) {
 		return len(nodes) == 1 && nodes[0].Name == "node-1", true
 	}
-	w.r.toolServers.ctx, w.r.toolServers.queue = t.Context(), func(request reconcile.Request) { w.queued <- request }
-	w.r.toolServers.await = func(ctx context.Context, _, secret string) error {
+	w.awaitQueued = w.StartTasks(w.r.readiness)
+	w.r.readiness.Await = func(ctx context.Context, _, secret string) error {
 		w.secrets <- secret
 		select {
 		case <-w.serves:
@@ -120,7 +119,7 @@ func (w *toolWorld) waits(reason, message string) {
 
 func TestImageVolume_IsNotBlamedForTheNameOfAnImage(t *testing.T) {
 	w := newToolWorld(t)
-	w.r.found.RecheckImageVolumes = func(hostobjects.Node, bool) { t.Error("the node is suspected") }
+	w.found.RecheckImageVolumes = func(hostobjects.Node, bool) { t.Error("the node is suspected") }
 	w.waits("ImagePullBackOff", `Back-off pulling image "x:ImageVolumeMountFailed"`)
 	assert.Equal(t, w.name+"-0", w.status().PodName)
 }
@@ -146,7 +145,7 @@ func TestImageVolume_IsGivenUp(t *testing.T) {
 	})
 	t.Run("by a Sandbox whose node fails to mount it", func(t *testing.T) {
 		w, rechecked := newToolWorld(t), ""
-		w.r.found.RecheckImageVolumes = func(node hostobjects.Node, _ bool) { rechecked = node.Name }
+		w.found.RecheckImageVolumes = func(node hostobjects.Node, _ bool) { rechecked = node.Name }
 		w.waits("CreateContainerError", "ImageVolumeMountFailed: not found")
 		assert.Equal(t, copies, w.initContainers("-1"))
 		assert.Equal(t, "node-1", rechecked)
@@ -169,7 +168,7 @@ func TestToolServerAnswers_TheSandboxIsReady_UntilTheKubeletDisagrees(t *testing
 		assert.Contains(t, pod.Spec.Containers[0].Command, "--control-hash="+canary.Hash(waittest.Receive(t, w.secrets)))
 		assert.Equal(t, v1alpha1.SandboxPending, w.status().Phase)
 		close(w.serves)
-		assert.Equal(t, w.name, waittest.Receive(t, w.queued).Name)
+		w.awaitQueued()
 		w.settle()
 		require.Equal(t, v1alpha1.SandboxReady, w.status().Phase)
 		w.assertExist(true, true, true, true)

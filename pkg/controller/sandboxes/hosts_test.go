@@ -22,8 +22,8 @@ type hostsWorld struct {
 
 func newHostsWorld(t *testing.T) hostsWorld {
 	w := hostsWorld{restoreWorld: newRestoreWorld(t, setuptest.Connect)}
-	asked, awaitQueued := make(chan int64), w.StartTransfers(&w.r.confirmations)
-	w.r.askProxy = func(ctx context.Context, s *v1alpha1.Sandbox) error {
+	asked, awaitQueued := make(chan int64), w.StartTasks(&w.r.hosts.Confirmations)
+	w.r.hosts.AskProxy = func(ctx context.Context, s *v1alpha1.Sandbox) error {
 		select {
 		case asked <- s.Status.Hosts.Generation:
 		case <-ctx.Done():
@@ -37,7 +37,7 @@ func newHostsWorld(t *testing.T) hostsWorld {
 	w.Create(setuptest.Connection(), setuptest.ServerService())
 	require.NoError(t, setup.IndexByProxy(t.Context(), w.Own.Cache))
 	proxy := w.sandbox().ProxyName()
-	w.Settle(w.r.proxies, proxy)
+	w.Settle(w.proxies, proxy)
 	setuptest.Update(w.World, proxy, &appsv1.Deployment{}, func(d *appsv1.Deployment) { d.Status.AvailableReplicas = 1 })
 	w.settle()
 	w.runs("-0", setuptest.ImageID, 0)

@@ -23,7 +23,7 @@ func TestConnections_ThePodWaitsForTheProxy_WhichKnowsItsAddressWhileItRuns(t *t
 	w.Create(setuptest.Connection(), setuptest.ServerService())
 	require.NoError(t, setup.IndexByProxy(t.Context(), w.Own.Cache))
 	proxy := w.sandbox().ProxyName()
-	w.Settle(w.r.proxies, proxy)
+	w.Settle(w.proxies, proxy)
 	w.Settle(w.r, proxy) // its objects are not those of a Sandbox that is gone
 	w.settle()
 	assert.Equal(t, v1alpha1.ReasonWaitingForEgressProxy, w.ready().Reason)
@@ -52,7 +52,7 @@ func TestConnections_ThePodWaitsForTheProxy_WhichKnowsItsAddressWhileItRuns(t *t
 func TestAwaitingThePolicy_WhatPrepareSays_IsReported(t *testing.T) {
 	w := newWorld(t)
 	found := canary.NotEnforced
-	w.r.found.Enforcement, w.r.Network.Await = func() canary.Enforcement { return found }, lifecycle.AwaitAuto
+	w.found.Enforcement, w.r.Network.Await = func() canary.Enforcement { return found }, lifecycle.AwaitAuto
 	w.settle()
 	assert.Equal(t, v1alpha1.ReasonEgressNotIsolated, w.ready().Reason)
 	w.assertExist(false, false, true, true)

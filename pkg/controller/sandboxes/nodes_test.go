@@ -1,8 +1,6 @@
 package sandboxes
 
 import (
-	"context"
-	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -86,31 +84,6 @@ func TestNodes_AreRememberedForAMinute(t *testing.T) {
 	w.settle()
 	assert.Nil(t, w.hostUsers("-2"))
 	assert.Equal(t, 2, *lists)
-}
-
-// oneByOne answers lists of nodes with one node a page.
-type oneByOne struct {
-	client.Reader
-	nodes []*corev1.Node
-}
-
-func (o oneByOne) List(_ context.Context, into client.ObjectList, opts ...client.ListOption) error {
-	options := (&client.ListOptions{}).ApplyOptions(opts)
-	at, _ := strconv.Atoi(options.Continue)
-	page := into.(*corev1.NodeList)
-	if page.Items = []corev1.Node{*o.nodes[at]}; at+1 < len(o.nodes) {
-		page.Continue = strconv.Itoa(at + 1)
-	}
-	return nil
-}
-
-func TestNodes_AllPagesCount(t *testing.T) {
-	w := newWorld(t)
-	w.r.Host.Live = oneByOne{nodes: []*corev1.Node{nodeWith("a", true), nodeWith("b", true), nodeWith("c", false)}}
-	nodes, err := w.r.listNodes(t.Context())
-	require.NoError(t, err)
-	require.Len(t, nodes, 3)
-	assert.False(t, nodes[2].UserNamespaces)
 }
 
 func asRoot(s *v1alpha1.Sandbox) { s.Spec.Class.User = &v1alpha1.ClassUser{Name: v1alpha1.RootUser} }

@@ -34,7 +34,7 @@ func TestUserNamespace_TheClassOverridesTheFlag_WhichOverridesTheProbe(t *testin
 		w := newWorld(t, func(s *v1alpha1.Sandbox) { s.Spec.Class.UserNamespace = tt.class })
 		w.r.Platform.UserNamespaces = tt.flag
 		if !tt.proven {
-			w.r.found.VerifyNodes = probeFails
+			w.found.VerifyNodes = probeFails
 		}
 		w.Create(nodeWith("a", true))
 		w.settle()
@@ -45,10 +45,10 @@ func TestUserNamespace_TheClassOverridesTheFlag_WhichOverridesTheProbe(t *testin
 func TestRoot_WaitsForTheProbe_AndQuotesItsFailure(t *testing.T) {
 	w := newWorld(t, asRoot)
 	w.Create(nodeWith("a", true))
-	w.r.found.VerifyNodes = func([]hostobjects.Node, bool) bool { return false }
+	w.found.VerifyNodes = func([]hostobjects.Node, bool) bool { return false }
 	assert.Equal(t, probeRecheck, w.Settle(w.r, w.name).RequeueAfter)
 	w.assertExist(false, false, true, true)
-	w.r.found.VerifyNodes = probeFails
+	w.found.VerifyNodes = probeFails
 	w.settle()
 	assert.Equal(t, v1alpha1.ReasonNoUserNamespace, w.ready().Reason)
 	assert.Contains(t, w.ready().Message, "no space left on device")
@@ -79,7 +79,7 @@ func TestDNSProbeFails_OnlySandboxesThatUseDNSAreWarned(t *testing.T) {
 	for usesDNS, want := range map[bool][]string{true: {v1alpha1.ReasonDNSUnreachable}, false: nil} {
 		w := newWorld(t, func(s *v1alpha1.Sandbox) { s.Spec.Class.Egress = &v1alpha1.Egress{DNS: usesDNS} })
 		w.r.Network.Resolver = []hostobjects.DNSPeer{resolver}
-		w.r.found.DNSFailure = func() (string, bool) { return "no answer", true }
+		w.found.DNSFailure = func() (string, bool) { return "no answer", true }
 		w.settle()
 		var reasons []string
 		for _, warning := range v1alpha1.Warnings(w.status().Conditions) {

@@ -37,7 +37,7 @@ func newRestoreWorld(t *testing.T, changes ...func(*v1alpha1.Sandbox)) restoreWo
 	w := restoreWorld{world: newWorld(t, changes...), snapshot: setuptest.ReadySnapshot("base")}
 	w.store = w.InstallStore()
 	w.r.Snapshots = w.Snapshots
-	w.awaitQueued = w.StartTransfers(&w.r.restores)
+	w.awaitQueued = w.StartTasks(&w.r.restore.Restores)
 	return w
 }
 

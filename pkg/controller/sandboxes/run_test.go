@@ -93,7 +93,7 @@ func TestRun_NeverStartsTwice(t *testing.T) {
 		}), "Disrupted: its pod was evicted (the node was low on memory)"},
 		"deleted before it had a node": {func(w *world) {
 			deleted(w)
-			w.r.rememberLastState().Delete(event.TypedDeleteEvent[*corev1.Pod]{Object: w.pod("-0", func(*corev1.Pod) {})})
+			w.r.pods.RememberLastState().Delete(event.TypedDeleteEvent[*corev1.Pod]{Object: w.pod("-0", func(*corev1.Pod) {})})
 			w.EndPod(w.name + "-0")
 		}, ""},
 	} {

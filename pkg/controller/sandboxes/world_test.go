@@ -11,8 +11,6 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	expiring "k8s.io/apimachinery/pkg/util/cache"
-	"k8s.io/client-go/util/flowcontrol"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -28,11 +26,25 @@ const (
 	writeStatus  = "patch status Sandbox"
 )
 
+// These are the delays that the steps are expected to keep.
+const (
+	confirmTime    = 10 * time.Second
+	hostNetworkTTL = time.Minute
+	lostNodeWait   = time.Minute
+	maxBackoff     = 5 * time.Minute
+	minBackoff     = time.Second
+	nodesTTL       = time.Minute
+	probeRecheck   = 250 * time.Millisecond
+	protectAfter   = 5 * time.Second
+)
+
 // world is the controller, and a Sandbox that is bound to the claim a.
 type world struct {
 	*setuptest.World
-	r    *Reconciler
-	name string // of the Sandbox
+	r       *Reconciler
+	proxies *proxies.Reconciler
+	found   Findings
+	name    string // of the Sandbox
 }
 
 func newWorld(t *testing.T, change ...func(*v1alpha1.Sandbox)) *world {
@@ -44,21 +56,13 @@ func newWorld(t *testing.T, change ...func(*v1alpha1.Sandbox)) *world {
 	}
 	w := &world{World: setuptest.New(t, claim, s), name: s.Name}
 	require.NoError(t, addIndexes(t.Context(), w.Clusters))
-	w.r = &Reconciler{Clusters: w.Clusters, replacements: flowcontrol.NewBackOff(minBackoff, maxBackoff),
-		lastStates: expiring.NewExpiring(), hostNetworked: expiring.NewExpiringWithClock(w.Now)}
-	w.r.userFiles = expiring.NewLRUExpireCacheWithClock(maxUserFiles, w.Now)
-	w.r.fallbacks = expiring.NewExpiringWithClock(w.Now)
-	w.r.failedMounts = expiring.NewExpiringWithClock(w.Now)
-	w.r.reuseFailures = expiring.NewExpiringWithClock(w.Now)
-	w.r.nodeSpecs = expiring.NewExpiringWithClock(w.Now)
-	w.r.toolServers = newToolServers(nil, w.Now)
-	w.r.proxies = &proxies.Reconciler{Clusters: w.Clusters}
-	w.r.found = Findings{
+	w.proxies = &proxies.Reconciler{Clusters: w.Clusters}
+	w.found = Findings{
 		Enforcement: func() canary.Enforcement { return canary.Unknown },
 		DNSFailure:  func() (string, bool) { return "", true },
 		VerifyNodes: func([]hostobjects.Node, bool) bool { return true },
 	}
-	w.r.replacements.Clock = w.Now
+	w.r = newReconciler(w.Clusters, w.proxies, &w.found)
 	return w
 }
 

@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/transfers"
@@ -122,8 +123,13 @@ func (s *Store) Answer(into any, last snapshotapi.Report) {
 	require.NoError(s.w, json.Unmarshal(order.body, into))
 }
 
-// StartTransfers starts a controller's table, and returns a function that waits until that queues an object.
+// StartTransfers is StartTasks for a table of transfers.
 func (w *World) StartTransfers(table *transfers.Table) (awaitQueued func()) {
+	return w.StartTasks(table)
+}
+
+// StartTasks starts a controller's background tasks, and returns a function that waits until they queue an object.
+func (w *World) StartTasks(table source.Source) (awaitQueued func()) {
 	queue := workqueue.NewTypedRateLimitingQueueWithConfig(workqueue.DefaultTypedControllerRateLimiter[reconcile.Request](),
 		workqueue.TypedRateLimitingQueueConfig[reconcile.Request]{Clock: w.Now})
 	w.Cleanup(queue.ShutDown)

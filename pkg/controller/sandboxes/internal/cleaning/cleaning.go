@@ -1,0 +1,177 @@
+// Package cleaning passes a reusable pod from one claim to the next, and opens each container of a guarded pod with a
+// signed order. internal/reuse decides what a pod needs next.
+package cleaning
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	expiring "k8s.io/apimachinery/pkg/util/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
+	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/tasks"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/proxies"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes/internal/pods"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes/internal/step"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+)
+
+const (
+	// keyRecheck is how often a pod in use is checked against the server's keys, whose changes no event reports.
+	keyRecheck = time.Minute
+	// cordonTTL is how long the pods of a node share one read of it.
+	cordonTTL = time.Second
+)
+
+// Step cleans and opens pods.
+type Step struct {
+	*setup.Clusters
+	// Orders has the orders that are being sent to guarded pods, by the use that they begin.
+	Orders tasks.Table[v1alpha1.SandboxUse, poduse.Report]
+
+	proxies *proxies.Reconciler
+	// failures has a streak by failureKey.
+	failures *expiring.Expiring
+	// nodeSpecs remembers the *corev1.NodeSpec of nodes for cordonTTL.
+	nodeSpecs *expiring.Expiring
+}
+
+// New returns the step.
+func New(c *setup.Clusters, egress *proxies.Reconciler) *Step {
+	return &Step{
+		Clusters: c, proxies: egress,
+		failures: expiring.NewExpiringWithClock(c.Clock), nodeSpecs: expiring.NewExpiringWithClock(c.Clock),
+	}
+}
+
+func (r *Step) facts(s *v1alpha1.Sandbox, pod *corev1.Pod) reuse.Facts {
+	return reuse.Facts{
+		Sandbox: s, Pod: pod, Keys: r.Keys(), ToolsImage: r.ToolsImage, StoreSince: r.StoreSince, Now: r.Clock.Now(),
+	}
+}
+
+// Recycle frees a reusable Sandbox whose claim has ended, or deletes it if its pod may not serve another.
+// The claim is nil if it no longer exists.
+func (r *Step) Recycle(ctx context.Context, w *step.Work, claim client.Object) error {
+	s := w.Sandbox
+	if why := r.whyNotReusable(ctx, s, claim); why != nil {
+		return r.discardSandbox(ctx, s, why)
+	}
+	s.Spec.ClaimRef = nil
+	s.Spec.Reuses++
+	s.Spec.OperatingMode = ""
+	err := r.Own.Patch(ctx, s, step.LockedPatch(w.Stored))
+	if setup.Refused(err) { // the earlier claim's processes must end all the same
+		return r.discardSandbox(ctx, w.Stored, &reuse.Discard{Reason: reuse.Unavailable, Message: err.Error()})
+	}
+	return step.AsChanged(err)
+}
+
+// whyNotReusable does not retry a failed read, because the ended claim keeps its Connections meanwhile.
+func (r *Step) whyNotReusable(ctx context.Context, s *v1alpha1.Sandbox, claim client.Object) *reuse.Discard {
+	if claim != nil && controllerutil.ContainsFinalizer(claim, v1alpha1.FinalizerForeground) {
+		return &reuse.Discard{Reason: reuse.Requested, Message: "its claim was deleted in the foreground"}
+	}
+	pod := &corev1.Pod{}
+	obstacle, err := pods.CheckFullRoot(ctx, r.Clusters, s)
+	switch err := cmp.Or(err, client.IgnoreNotFound(r.Host.Live.Get(ctx, step.PodKey(s), pod))); {
+	case err != nil:
+		return &reuse.Discard{Reason: reuse.Unavailable, Message: err.Error()}
+	case obstacle.Exists():
+		return &reuse.Discard{Reason: reuse.Outdated, Message: obstacle.Message()}
+	}
+	facts := r.facts(s, pod)
+	facts.Cordoned = pod.Spec.NodeName != "" && r.isCordoned(ctx, pod)
+	return facts.AtClaimEnd()
+}
+
+// Advance returns an obstacle until the pod is clean. It observes a guarded pod as not ready until its container may
+// serve.
+func (r *Step) Advance(ctx context.Context, w *step.Work) (lifecycle.Obstacle, error) {
+	s := w.Sandbox
+	if s.Guarded() {
+		if err := r.advanceUse(ctx, w); err != nil {
+			return lifecycle.Obstacle{}, err
+		}
+		r.reportPauses(w)
+		pod := w.Pod
+		if !reuse.Serves(s, pod) {
+			pod = notReady(pod)
+		}
+		w.Observe(pod)
+	}
+	if s.Unclean() {
+		return lifecycle.Cleaning(s), nil
+	}
+	return lifecycle.Obstacle{}, nil
+}
+
+// advanceUse takes the next action for a guarded pod.
+func (r *Step) advanceUse(ctx context.Context, w *step.Work) (err error) {
+	s := w.Sandbox
+	pod := w.Pod
+	facts := r.facts(s, pod)
+	w.RequeueIn(keyRecheck)
+	if reuse.Idle(s) && s.Spec.Reuses > 0 {
+		facts.Cordoned = !s.Unclean() && lifecycle.IsFree(s) && r.isCordoned(ctx, pod)
+		w.RequeueIn(setup.Recheck)
+	}
+	next, why := facts.Next()
+	if pod.DeletionTimestamp != nil || hostobjects.PodEnded(pod) { // its replacement is backing off
+		next = reuse.Wait
+		why = nil
+	}
+	switch next {
+	case reuse.ChangeImage:
+		why, err = r.changeImage(ctx, s, pod)
+	case reuse.Resize:
+		if !r.awaitsNextClaim(ctx, w) {
+			why, err = r.resize(ctx, s, pod)
+		}
+	case reuse.Open:
+		why = r.open(w, facts.NextUse())
+	case reuse.Wait, reuse.Serve:
+	}
+	if next != reuse.Open {
+		r.Orders.Forget(w.Key())
+	}
+	if why != nil {
+		return cmp.Or(r.discardPod(ctx, w.Stored, pod, why), step.ErrChanged)
+	}
+	return err
+}
+
+// notReady returns a copy of a reusable pod as a failing probe would leave it. Only then is its last exit reported.
+func notReady(pod *corev1.Pod) *corev1.Pod {
+	pod = pod.DeepCopy()
+	pod.Status.Conditions = slices.DeleteFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+	})
+	for i := range pod.Status.ContainerStatuses {
+		pod.Status.ContainerStatuses[i].Ready = false
+	}
+	return pod
+}
+
+// isCordoned also returns true if the pod's node cannot be read.
+func (r *Step) isCordoned(ctx context.Context, pod *corev1.Pod) bool {
+	name := pod.Spec.NodeName
+	if spec, known := r.nodeSpecs.Get(name); known {
+		return reuse.Cordoned(spec.(*corev1.NodeSpec), pod)
+	}
+	spec := corev1.NodeSpec{Unschedulable: true}
+	if node := r.ReadNode(ctx, name); node != nil {
+		spec = node.Spec
+	}
+	r.nodeSpecs.Set(name, &spec, cordonTTL)
+	return reuse.Cordoned(&spec, pod)
+}
