@@ -3,16 +3,19 @@
 //
 // Its files, by subject:
 //
-//   - Acquire: acquire.go, admission.go, session.go, wait.go, reuse.go, registry.go, enrolment.go
+//   - Acquire: acquire.go, admission.go, sessionlimits.go, wait.go, answercache.go, toolregistry.go, enrolment.go
 //   - The spec of a Sandbox: resolve.go, settings.go, choices.go, fullroot.go
-//   - Capacity and pools: places.go, pools.go, poolshares.go, stock.go, free.go, reusedpods.go
-//   - Phases and conditions: assess.go, status.go, pull.go, scheduling.go, disruption.go, settled.go
-//   - Network isolation: isolation.go, enforcement.go
-//   - Expiry and suspension: expiry.go, release.go, stop.go, sleep.go, suspension.go
-//   - Snapshots and builds: snapshot.go, restore.go, eviction.go, build.go, buildstages.go
-//   - Workspace volumes: storage.go, workspace.go, files.go, sweep.go
+//   - Capacity: places.go, settled.go
+//   - Pools: pools.go, poolshares.go, poolcontents.go, free.go
+//   - Reused pods: reusedpods.go, otherimages.go
+//   - Groups: group.go, groupqueue.go
+//   - Phases and conditions: verdict.go, assess.go, status.go, imagepull.go, scheduling.go, disruption.go
+//   - Network isolation: isolation.go, enforcement.go, hosts.go
+//   - Expiry and suspension: expiry.go, release.go, stop.go, suspend.go, suspendsnapshot.go
+//   - Snapshots and builds: snapshot.go, restore.go, snapshoteviction.go, build.go, buildstages.go
+//   - Workspace volumes: volume.go, workspace.go, directories.go, sessionfiles.go
 //   - Promotions and review: promotion.go, projects.go, proposal.go, retention.go
-//   - Shared types, names and migration: lifecycle.go, names.go, format1.go, deprecated.go
+//   - Names and earlier releases: names.go, format1.go, deprecated.go
 //
 // Decisions about a new subject get a package of their own, below internal. The subjects above stay together because
 // their names are released, and forwarders to other packages would make an import cycle.

@@ -12,7 +12,7 @@ import (
 )
 
 // In a class with snapshots, a suspension begins with the claim's status.suspension. The claim keeps its phase while
-// the snapshot is taken. One write then records the snapshot and suspends the claim, and the steps of sleep.go follow.
+// the snapshot is taken. One write then records the snapshot and suspends the claim, and the steps of suspend.go follow.
 
 const (
 	// interruptedAttempts is how many attempts a suspension gets before an interruption counts as its failure.
