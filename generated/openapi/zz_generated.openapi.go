@@ -6903,7 +6903,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimSpec(ref common.Re
 					},
 					"suspendAtEnd": {
 						SchemaProps: spec.SchemaProps{
-							Description: "suspendAtEnd suspends the sandbox, instead of deleting it, when it reaches its endAt or becomes idle. It has an effect only if the class has a workspace.",
+							Description: "suspendAtEnd suspends the sandbox, instead of deleting it, when it reaches its endAt or becomes idle. It has an effect only if the class has a workspace or snapshots.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},

@@ -30,8 +30,9 @@ var (
 	// Ended counts claims that have expired, by lifecycle.ExpiryCause.
 	Ended = metrics.NewCounterVec(&metrics.CounterOpts{
 		Namespace: "sandbox_omnia", Name: "claims_ended_total",
-		Help: "Claims that expired, by cause. With Released, Idle, SuspendedExpired and FailedExpired, the claim was deleted. The last two include claims of " +
-			"which a runtime had too many. With SandboxNeverReady and QueueWaitExceeded, it was marked Failed.",
+		Help: "Claims that expired, by cause. With SandboxNeverReady and QueueWaitExceeded, the claim was marked Failed. " +
+			"With the other causes, it was deleted. SuspendedExpired and FailedExpired include claims of which a runtime " +
+			"had too many.",
 		StabilityLevel: metrics.ALPHA,
 	}, []string{"cause"})
 	// Promotions counts promotions that have ended. One that could not even be created before the end of a claim counts as Failed.

@@ -110,7 +110,7 @@ type SandboxClaimSpec struct {
 	// +optional
 	Metadata map[string]string `json:"metadata,omitempty"`
 	// suspendAtEnd suspends the sandbox, instead of deleting it, when it reaches its endAt or becomes idle. It has an effect only
-	// if the class has a workspace.
+	// if the class has a workspace or snapshots.
 	// +optional
 	SuspendAtEnd bool `json:"suspendAtEnd,omitempty"`
 	// autoResume resumes the suspended sandbox when a request arrives with the sandbox's token.

@@ -45,7 +45,7 @@ type SandboxClaimSpecApplyConfiguration struct {
 	// metadata holds key-value pairs that the caller can search for later (at most 64 entries, and 8 KiB in total).
 	Metadata map[string]string `json:"metadata,omitempty"`
 	// suspendAtEnd suspends the sandbox, instead of deleting it, when it reaches its endAt or becomes idle. It has an effect only
-	// if the class has a workspace.
+	// if the class has a workspace or snapshots.
 	SuspendAtEnd *bool `json:"suspendAtEnd,omitempty"`
 	// autoResume resumes the suspended sandbox when a request arrives with the sandbox's token.
 	AutoResume *bool `json:"autoResume,omitempty"`
