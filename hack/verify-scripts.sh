@@ -31,7 +31,7 @@ sources() { checked "$@" | { grep -vE '(^|/)(test|testdata)/|(^|/)test_[^/]*$|\.
 on_input() { xargs --no-run-if-empty --delimiter='\n' "$@"; }
 
 # provider prints the files of the provider for a harness.
-provider() { checked "clients/python/omnia_sandboxes/"{"$1*.py","_$1_*.py","_harness_*.py"}; }
+provider() { checked "clients/python/omnia_sandboxes/"{"$1*",_evaluations}"/*.py"; }
 providers() { { provider inspect && provider harbor; } | sort -u; }
 mypy=("$python_env/bin/mypy" --strict --follow-imports=silent)
 

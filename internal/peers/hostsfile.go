@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// marker ends the lines that writeHosts owns. The evaluation providers read them too (_harness_shell.py).
+// marker ends the lines that writeHosts owns. The evaluation providers read them too (_evaluations/shell.py).
 const marker = " # member of the group"
 
 // writeHosts replaces the entries of members, and keeps what the kubelet and the sandbox's commands have written. Each

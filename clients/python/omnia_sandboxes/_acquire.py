@@ -8,12 +8,13 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from . import _mcp, _settings
+from . import _settings
 from ._errors import Ended, SandboxError
-from ._front import Front, retry
 from ._output import OnText
-from ._refusals import NoRoute
-from ._wait import IN_FLIGHT_SECONDS, Wait
+from ._transport import mcp
+from ._transport.front import Front, retry
+from ._transport.refusals import NoRoute
+from ._transport.wait import IN_FLIGHT_SECONDS, Wait
 
 # How long the gateway holds a request before it says what the sandbox waits for: the first one, and each later one.
 FIRST_POLL_SECONDS = 2
@@ -54,7 +55,7 @@ class Acquisition:
     async def connect(self) -> None:
         """Waits until the sandbox's MCP server answers."""
         front = self._front
-        await self._wait.repeat(lambda: _mcp.request(
+        await self._wait.repeat(lambda: mcp.request(
             front.client, front.url, "tools/list", {}, self._wait.deadline, self._headers,
             lambda _, text: self._wait.report(text),
         ))
@@ -89,7 +90,7 @@ async def discard(front: Front, broken_off: bool) -> None:
     try:
         await front.api("end", {})
     except SandboxError:
-        return await _mcp.release(front.client, front.url)
+        return await mcp.release(front.client, front.url)
     if broken_off:
         await asyncio.sleep(IN_FLIGHT_SECONDS)
         await front.api("end", {})

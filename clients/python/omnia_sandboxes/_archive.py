@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import IO, Any
 
 from ._errors import Interrupted, SandboxError, ToolError, interrupted
-from ._http import PIECE_BYTES
+from ._transport.http import PIECE_BYTES
 
 BLOCK = tarfile.BLOCKSIZE
 READ_BYTES = 32 << 10

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from . import _code, _gateway, _info, _mcp, _proposals, _settings, _snapshots
+from . import _code, _gateway, _info, _proposals, _settings, _snapshots
 from ._acquire import Acquisition, discard, discard_all, end_all
 from ._blocking import CLEANUP_SECONDS, clean_up
 from ._build import BUILD_SECONDS, Build, Template
@@ -22,16 +22,17 @@ from ._commands import MAX_COMMAND_SECONDS, SLACK_SECONDS, AsyncCommands, AsyncP
 from ._errors import NotReady, SandboxError, wrong_option
 from ._files import AsyncFiles
 from ._fork import ForkOptions, fork
-from ._front import Front, retry
 from ._group import Group
-from ._http import after
 from ._info import SandboxInfo
 from ._metrics import Metrics, metrics_of
 from ._output import OnText
 from ._proposals import PROPOSE_SECONDS, Proposal
 from ._results import Disruption, parse_time
 from ._snapshots import SNAPSHOT_SECONDS, Snapshot, Take
-from ._wait import check_progress
+from ._transport import mcp
+from ._transport.front import Front, retry
+from ._transport.http import after
+from ._transport.wait import check_progress
 
 if TYPE_CHECKING:
     from ._sandbox import Sandbox
@@ -311,7 +312,7 @@ class AsyncSandbox:
     async def last_disruption(self) -> Disruption | None:
         """Returns the sandbox's most recent loss of processes or files, if it had one."""
         url = _gateway.must_exist(self._front.url)
-        listed = await retry(lambda: _mcp.request(self._front.client, url, "tools/list", {}, after(SLACK_SECONDS)))
+        listed = await retry(lambda: mcp.request(self._front.client, url, "tools/list", {}, after(SLACK_SECONDS)))
         last = listed.get("_meta", {}).get("sandbox.omnia/disruption")
         if not last:
             return None
@@ -331,7 +332,7 @@ class AsyncSandbox:
         if now:
             await retry(lambda: self._front.api("end", {}, deadline=deadline), deadline)
         else:
-            await retry(lambda: _mcp.release(self._front.client, self._front.url), deadline)
+            await retry(lambda: mcp.release(self._front.client, self._front.url), deadline)
         self._front.forget_token()
 
     async def __aenter__(self: Self) -> Self:

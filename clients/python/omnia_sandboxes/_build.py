@@ -16,8 +16,8 @@ from typing import IO, Any, TypeVar
 from . import _build_context
 from ._blocking import in_thread, notify
 from ._errors import BuildFailed, Interrupted, NotReady, SandboxError
-from ._front import Front
 from ._output import OnText
+from ._transport.front import Front
 
 T = TypeVar("T")
 # It is longer than the server's default limit, whose error says more.

@@ -13,9 +13,9 @@ from urllib.parse import quote
 from ._blocking import notify
 from ._commands import milliseconds
 from ._errors import SandboxError, interrupted
-from ._front import Front
-from ._http import reading
 from ._output import OnText, Tail
+from ._transport.front import Front
+from ._transport.http import reading
 
 # How many bytes the results of one execution may have together.
 MAX_RESULT_BYTES = 64 << 20

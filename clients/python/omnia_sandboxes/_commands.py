@@ -13,13 +13,13 @@ from typing import Any, Literal, overload
 from . import _fallback
 from ._blocking import clean_up
 from ._errors import Interrupted, SandboxError, ToolError, interrupted, wrong_option
-from ._front import Front, Stream, retry
-from ._http import after
 from ._output import KEPT_BYTES, OnText, Transcript
 from ._process import SERVICE, AsyncCommandHandle, Follower, Process
-from ._refusals import ReadError, basic_error, tool_error
 from ._results import CommandResult, ProcessInfo
-from ._wait import IN_FLIGHT_SECONDS
+from ._transport.front import Front, Stream, retry
+from ._transport.http import after
+from ._transport.refusals import ReadError, basic_error, tool_error
+from ._transport.wait import IN_FLIGHT_SECONDS
 
 # A call gets this long beyond its own work, for example to resume its sandbox.
 SLACK_SECONDS = 120

@@ -11,10 +11,10 @@ from typing import Any
 from ._blocking import notify
 from ._errors import Interrupted, SandboxError, ToolError
 from ._file_errors import error_with_code
-from ._front import Front
-from ._http import PIECE_BYTES
 from ._output import OnText, Tail
 from ._results import CommandResult
+from ._transport.front import Front
+from ._transport.http import PIECE_BYTES
 
 # The errors of MCP tools have no codes, but the releases without streams no longer change their words.
 ERRNO_BY_WORDS = {

@@ -18,10 +18,10 @@ from typing import IO, Any, Literal, overload
 from . import _archive, _fallback
 from ._blocking import in_thread, wait
 from ._errors import Interrupted, SandboxError, ToolError
-from ._front import Front, Stream, retry
-from ._http import PIECE_BYTES, Response, after
-from ._refusals import ReadError, basic_error, file_error
 from ._results import Entry, EntryType, FileEvent, parse_time
+from ._transport.front import Front, Stream, retry
+from ._transport.http import PIECE_BYTES, Response, after
+from ._transport.refusals import ReadError, basic_error, file_error
 
 SERVICE = "/filesystem.Filesystem/"
 TYPES: dict[str, EntryType] = {"FILE_TYPE_FILE": "file", "FILE_TYPE_DIRECTORY": "directory"}

@@ -14,11 +14,11 @@ from . import _snapshots
 from ._acquire import Acquisition, discard_all
 from ._blocking import clean_up
 from ._errors import wrong_option
-from ._front import Front, retry
 from ._info import info_of
 from ._output import OnText
 from ._snapshots import Snapshot, Take
-from ._wait import check_progress, together
+from ._transport.front import Front, retry
+from ._transport.wait import check_progress, together
 
 MAX_FORKS = 100
 # The snapshot expires after this long if the program is killed before it can delete it.

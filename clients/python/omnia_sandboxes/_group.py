@@ -11,9 +11,9 @@ from typing import Any
 from . import _settings, _snapshots
 from ._acquire import POLL_SECONDS, Acquisition
 from ._errors import Ended, Interrupted, Limit, NotReady, wrong_option
-from ._front import Front, retry
-from ._http import after
-from ._wait import check_progress, together
+from ._transport.front import Front, retry
+from ._transport.http import after
+from ._transport.wait import check_progress, together
 
 MAX_MEMBERS = 16
 Options = Mapping[str, Any]

@@ -10,10 +10,10 @@ from ._blocking import wait
 from ._code import AsyncCodeContexts
 from ._commands import AsyncPty
 from ._files import AsyncFiles, Download
-from ._front import Front
 from ._output import OnData, OnText
 from ._process import AsyncCommandHandle, Follower, Process
 from ._results import CommandResult, FileEvent
+from ._transport.front import Front
 
 
 class CommandHandle:

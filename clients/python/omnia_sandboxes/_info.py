@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
-from ._front import Front
 from ._results import parse_time
 from ._settings import ALL_HOSTS, MIB, amount, hosts_in
+from ._transport.front import Front
 
 
 @dataclass(frozen=True)

@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING
 
 from ._blocking import notify
 from ._errors import Interrupted, NotReady, ToolError, error_for, interrupted
-from ._front import Front, Stream
-from ._http import PIECE_BYTES, after
 from ._output import KEPT_BYTES, OnData, OnText, Transcript
 from ._results import CommandResult
+from ._transport.front import Front, Stream
+from ._transport.http import PIECE_BYTES, after
 
 if TYPE_CHECKING:
     from ._handles import CommandHandle

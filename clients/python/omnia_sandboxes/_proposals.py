@@ -8,9 +8,9 @@ from datetime import datetime
 from typing import Any, Literal
 
 from ._errors import NotReady, SandboxError, wrong_option
-from ._front import Front
 from ._results import parse_time
-from ._wait import Wait
+from ._transport.front import Front
+from ._transport.wait import Wait
 
 # It is as long as the pod that stores a proposal may run.
 PROPOSE_SECONDS = 900

@@ -16,7 +16,7 @@ from ._code import Execution, Result
 from ._commands import MAX_COMMAND_SECONDS, SLACK_SECONDS, AsyncCommands
 from ._errors import SandboxError
 from ._files import FILE_SECONDS, MAX_DOWNLOAD_BYTES, MAX_DOWNLOAD_ENTRIES, MAX_READ_BYTES, AsyncFiles
-from ._front import Front
+from ._transport.front import Front
 from ._handles import CodeContexts, CommandHandle, Pty, Watch, blocking_handle, pieces_of
 from ._info import SandboxInfo
 from ._metrics import Metrics

@@ -13,12 +13,12 @@ from typing import Any
 
 from ._blocking import CLEANUP_SECONDS, clean_up
 from ._errors import NotReady, SandboxError, SnapshotFailed, wrong_option
-from ._front import Front, retry
-from ._http import after
 from ._output import OnText
 from ._results import parse_time
 from ._settings import MIB
-from ._wait import IN_FLIGHT_SECONDS, PASSING_LIMITS, Wait
+from ._transport.front import Front, retry
+from ._transport.http import after
+from ._transport.wait import IN_FLIGHT_SECONDS, PASSING_LIMITS, Wait
 
 NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.:-]{0,127}")
 ID = re.compile(r"snap-[a-z2-7]{20}")

@@ -22,7 +22,7 @@ class OneSandbox(unittest.TestCase):
 
     def setUp(self):
         self.local = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.enterContext(patch("omnia_sandboxes._mcp.call", side_effect=AssertionError("this must not use MCP")))
+        self.enterContext(patch("omnia_sandboxes._transport.mcp.call", side_effect=AssertionError("this must not use MCP")))
 
 
 class Commands(OneSandbox):

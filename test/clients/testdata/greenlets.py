@@ -1,6 +1,6 @@
 """The blocking classes work in programs whose threads gevent or eventlet has replaced. Each test is a process."""
 
-import test_programs
+from tests import test_programs
 
 GEVENT = "from gevent import monkey, spawn, Timeout; monkey.patch_all()"
 

@@ -1,6 +1,6 @@
 """The blocking classes work after nest_asyncio has replaced asyncio's tasks. Each test is a process."""
 
-import test_programs
+from tests import test_programs
 
 
 class NestAsyncio(test_programs.Case):

@@ -10,9 +10,9 @@ from harbor.models.trial.paths import TrialPaths
 from harbor.models.trial.result import ExceptionInfo, StepResult, TrialResult
 from harbor.trial.errors import AgentTimeoutError
 from omnia_sandboxes import Sandbox, SandboxError
-from omnia_sandboxes._harbor_commands import _start_error
-from omnia_sandboxes._harbor_faults import Faults, of_trial
 from omnia_sandboxes.harbor import OmniaEnvironment, RuntimeRequestError
+from omnia_sandboxes.harbor._commands import _start_error
+from omnia_sandboxes.harbor._faults import Faults, of_trial
 from support import IMAGE, PATIENCE_SECONDS, RUNTIME, sandboxes
 
 

@@ -1,8 +1,8 @@
 """What a sandbox cannot provide is refused by name."""
 
 import pytest
-from omnia_sandboxes._harbor_task import image_defaults
-from omnia_sandboxes._harness_container import Image
+from omnia_sandboxes._evaluations.container import Image
+from omnia_sandboxes.harbor._task import image_defaults
 from support import PLUGIN, write_task
 
 

@@ -11,10 +11,10 @@ from inspect_ai._util.error import PrerequisiteError
 from inspect_ai.dataset import Sample
 from inspect_ai.solver import solver
 from inspect_ai.util import ComposeConfig, ComposeService, SandboxEnvironmentSpec
-from omnia_sandboxes._harness_compose_file import substitute
-from omnia_sandboxes._harness_container import Container, Health, Recipe
-from omnia_sandboxes._inspect_task import container_of
+from omnia_sandboxes._evaluations.compose_file import substitute
+from omnia_sandboxes._evaluations.container import Container, Health, Recipe
 from omnia_sandboxes.inspect_ai import Healthcheck, OmniaConfig
+from omnia_sandboxes.inspect_ai._task import container_of
 
 
 def resolve(text: str, **metadata: object) -> Container:

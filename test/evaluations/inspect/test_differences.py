@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 from omnia_sandboxes import SandboxError
-from omnia_sandboxes._harness_differences import KINDS, Difference, Policy
+from omnia_sandboxes._evaluations.differences import KINDS, Difference, Policy
 
 PAGE = Path(__file__).parents[3] / "docs/use/evaluations.md"
 

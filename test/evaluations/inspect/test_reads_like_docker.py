@@ -10,14 +10,15 @@ from pathlib import Path
 
 import pytest
 from inspect_ai._util.error import PrerequisiteError
-from omnia_sandboxes import BuildFailed, SandboxError, _harness_compose
-from omnia_sandboxes._harness import Run
-from omnia_sandboxes._harness_check import Checker
-from omnia_sandboxes._harness_compose_file import File
-from omnia_sandboxes._harness_container import Recipe
-from omnia_sandboxes._harness_registry import Registries, Unreadable
-from omnia_sandboxes._inspect_task import container_of
+from omnia_sandboxes import BuildFailed, SandboxError
+from omnia_sandboxes._evaluations import compose
+from omnia_sandboxes._evaluations.check import Checker
+from omnia_sandboxes._evaluations.compose_file import File
+from omnia_sandboxes._evaluations.container import Recipe
+from omnia_sandboxes._evaluations.harness import Run
+from omnia_sandboxes._evaluations.registry import Registries, Unreadable
 from omnia_sandboxes._settings import amount
+from omnia_sandboxes.inspect_ai._task import container_of
 
 PACKAGE = Path(os.environ["TEST_EVALUATIONS"], "inspect_evals")
 VARIABLES = {"PATH": os.environ["PATH"], "SET": "a b", "TEST_IMAGES": "example.com"}
@@ -76,12 +77,12 @@ def their_service(config, name):
 
 
 def ours(file):
-    main = _harness_compose.read(file, min(file.services))
+    main = compose.read(file, min(file.services))
     return {each.name: our_service(each) for each in (main, *main.others)}
 
 
 def our_service(container):
-    container = _harness_compose.with_values_of_compose(container)
+    container = compose.with_values_of_compose(container)
     build = container.build
     return {
         "name": container.name, "image": container.image, "user": container.user, "working_dir": container.working_dir,

@@ -11,7 +11,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 import pytest
-from omnia_sandboxes._harness_registry import Registries, Unreadable
+from omnia_sandboxes._evaluations.registry import Registries, Unreadable
 
 REPOSITORY = "/v2/hub/library/app/"
 

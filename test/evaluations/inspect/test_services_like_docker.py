@@ -47,7 +47,7 @@ def compose(default, other):
     ("", "command: sh -c 'sleep 0.5; echo broken >&2; false', restart: always", "other: .* keeps failing: .*broken"),
 ])
 async def test_a_service_that_does_not_start_is_an_error(default, other, error, monkeypatch):
-    monkeypatch.setattr("omnia_sandboxes._harness_services.RESTART_SECONDS", 5)
+    monkeypatch.setattr("omnia_sandboxes._evaluations.services.RESTART_SECONDS", 5)
     with pytest.raises(SandboxError, match=error):
         async with started(compose(default, other)):
             pass

@@ -104,7 +104,7 @@ func overfillsACache(e actor.Evaluator) {
 	e.Inits("--snapshots --image " + framework.BusyboxImage)
 	e.WritesDockerfile("FROM " + framework.BusyboxImage + "\nARG N\nRUN head -c 41943040 /dev/urandom >/data")
 	assert.Equal(e.T, "3 2 1", e.RunsPython(`import asyncio, os, pathlib
-from omnia_sandboxes._harness import Container, Recipe, Run
+from omnia_sandboxes._evaluations.harness import Container, Recipe, Run
 folder = pathlib.Path(`+strconv.Quote(filepath.Join(e.Dir, e.NS))+`)
 count = lambda: len(Sandbox.list_snapshots("my-agent"))
 async def evaluate(run):

@@ -1,0 +1,83 @@
+"""Reads how the services of a compose file are connected: their networks, their names, and the order of their start."""
+
+from __future__ import annotations
+
+import graphlib
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from .compose_file import File, as_list, as_mapping, is_true
+from .container import CONDITIONS, STARTED, Pairs, Words
+
+
+def _entries(key: str, value: object) -> dict[str, dict[str, Any]]:
+    """Reads a list of names, or a mapping of names to their options."""
+    by_name = dict.fromkeys(map(str, value)) if isinstance(value, list) else as_mapping(key, value)
+    return {name: as_mapping(f"{key}.{name}", options) for name, options in by_name.items()}
+
+
+def _attachments(file: File, name: str) -> dict[str, dict[str, Any]]:
+    service = file.services[name]
+    return {} if service.get("network_mode") else _entries("networks", service.get("networks") or ["default"])
+
+
+def _aliases(attachment: Mapping[str, Any]) -> list[str]:
+    return [str(alias) for alias in as_list("aliases", attachment.get("aliases"))]
+
+
+def refusals(file: File, name: str) -> Iterator[str]:
+    for network, attachment in _attachments(file, name).items():
+        definition = file.networks.get(network, {})
+        for key in sorted(attachment.keys() - {"aliases"}):
+            yield f"networks.{network}.{key} is not supported"
+        if is_true(definition.get("external")):
+            yield f"the external network {network} is not supported"
+        if definition.get("driver_opts") and len(file.services) > 1:  # They can keep services apart.
+            yield f"the driver_opts of the network {network} are not supported"
+
+
+def reaches_outside(file: File, name: str) -> bool:
+    if mode := file.services[name].get("network_mode"):
+        return bool(mode != "none")
+    return not all(is_true(file.networks.get(network, {}).get("internal")) for network in _attachments(file, name))
+
+
+def networks(file: File, name: str) -> tuple[tuple[str, Words], ...]:
+    """Returns each network of a service, with the names that Docker's DNS would give it there."""
+    service = file.services[name]
+    everywhere = [name, *(str(service[key]) for key in ("container_name", "hostname") if service.get(key))]
+    found = []
+    for network, attachment in _attachments(file, name).items():
+        names = {*everywhere, *_aliases(attachment)} - {"localhost"}
+        found.append((str(file.networks.get(network, {}).get("name") or network), tuple(sorted(names))))
+    return tuple(found)
+
+
+def loopback_names(file: File, name: str) -> Words:
+    """Returns the names by which a service reaches itself, unless a group provides them."""
+    attachments = _attachments(file, name).values()
+    if attachments and len(file.services) > 1:
+        return ()
+    hostname = file.services[name].get("hostname")
+    return tuple(filter(None, [hostname, *(alias for each in attachments for alias in _aliases(each))]))
+
+
+def dependencies(file: File) -> dict[str, Pairs]:
+    """Returns the depends_on of each service."""
+    found = {name: tuple(_depends_on(file, name)) for name in file.services}
+    try:
+        graphlib.TopologicalSorter({name: dict(pairs) for name, pairs in found.items()}).prepare()
+    except graphlib.CycleError as error:
+        raise ValueError(f"depends_on has a cycle ({', '.join(error.args[1])}): remove one entry") from None
+    return found
+
+
+def _depends_on(file: File, name: str) -> Iterator[tuple[str, str]]:
+    for other, options in _entries("depends_on", file.services[name].get("depends_on")).items():
+        condition = options.get("condition", STARTED)
+        if condition not in CONDITIONS:
+            raise ValueError(f"depends_on.{other}.condition is {condition!r}: give one of {', '.join(CONDITIONS)}")
+        if other in file.services:
+            yield other, condition
+        elif is_true(options.get("required", True)):
+            raise ValueError(f"service {name} depends on {other}, which is not defined")

@@ -1,0 +1,72 @@
+"""The shell scripts that stand in for settings of a container. They work in bash, dash and BusyBox."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from .container import Ulimit, Words
+
+SHELL = ("/bin/sh", "-c")
+
+# The flag of each limit, and its unit. dash has another flag for nproc than other shells.
+ULIMITS = {
+    "as": ("-v", 1024), "core": ("-c", 512), "cpu": ("-t", 1), "data": ("-d", 1024), "fsize": ("-f", 512),
+    "memlock": ("-l", 1024), "nofile": ("-n", 1), "rss": ("-m", 1024), "rtprio": ("-r", 1), "stack": ("-s", 1024),
+    "nproc": ("$(ulimit -u >/dev/null 2>&1 && echo -u || echo -p)", 1),
+}
+
+# Writes /etc/hosts in place, because it is a mount. It prints the hosts that bypass the egress proxy.
+WRITE_HOSTS = """echo "$1" >/etc/hosts && printf %s "$NO_PROXY" """
+
+# dash drops variables such as discovery.type, so this puts them before the command in $@.
+_KEEP_VARIABLES = r"""IFS='
+'; set -f; set -- env $(tr '\0\n' '\n ' </proc/$$/environ | grep '^[^=]*[^=[:alnum:]_][^=]*=') "$@" """
+
+# Prints the number of user IDs, and tar's options.
+COUNT_IDS = """read -r _ _ count </proc/self/uid_map; echo "$count $TAR_OPTIONS" """
+
+# Files with an owner outside the user namespace appear as nobody's. Unlike those, root cannot even touch them.
+FIND_UNMAPPED = r"""command -v find >/dev/null || exit
+find / -xdev \( -path /proc -o -path /sys -o -path /dev -o -path '/.omnia*' -o -path '/etc/host*' \
+  -o -path /etc/resolv.conf -o -path /run \) -prune -o \( -user 65534 -o -group 65534 \) ! -type l -print |
+  while IFS= read -r f; do touch -c -r "$f" "$f" || echo "$f"; done | head -n 1"""
+
+# Prints the hosts that bypass the egress proxy, and then the addresses and names of a group's members.
+DIRECT_HOSTS = """printf %s "$NO_PROXY"; while read -r address name rest; do
+  [ "$rest" != "# member of the group" ] || printf ,%s "$address" "$name"; done </etc/hosts"""
+
+RESTART_NOTICE = "(restarting after a failure)"
+# Unless patient, it gives up on a command that keeps failing from the start, which Docker would not report as running.
+_RESTART = f"""policy=$1 most=$2 patience=$3 restarts=0 began=$(date +%s); shift 3
+{_KEEP_VARIABLES}
+while :; do
+  "$@"; code=$?
+  [ $policy$code = on-failure0 ] || [ $restarts = $most ] && exit $code
+  [ $code != 0 ] && [ $restarts = $patience ] && [ $(date +%s) -le $((began + 1)) ] && exit $code
+  [ $code = 0 ] || echo '{RESTART_NOTICE}' >&2
+  restarts=$((restarts + 1))
+  if [ $restarts -le 3 ]; then sleep 0.1; else sleep 1; fi
+done"""
+
+
+def restarting(command: Words, restart: str, patient: bool) -> Words:
+    policy, _, most = restart.partition(":")
+    limits = (most.lstrip("0") or "unlimited", "unlimited" if patient else "3")
+    return command if policy == "no" else (*SHELL, _RESTART, "sh", policy, *limits, *command)
+
+
+def set_limits(limits: Sequence[Ulimit]) -> str:
+    """Returns a script that prints the name of each limit that it could only raise to the hard limit."""
+    lines = []
+    for name, *values in limits:
+        flag, unit = ULIMITS[name]
+        soft, hard = ("unlimited" if value < 0 else value // unit for value in values)
+        lines.append(f"ulimit {flag} {hard} || echo {name}")
+        lines.append(f"ulimit -S {flag} {soft} || ulimit -S {flag} $(ulimit -H {flag})")
+    return "\n".join(lines)
+
+
+def limited(command: Sequence[str], limits: Sequence[Ulimit]) -> Words:
+    if not limits:
+        return tuple(command)
+    return (*SHELL, f'{{ {set_limits(limits)}; }} >/dev/null 2>&1; {_KEEP_VARIABLES}; exec "$@"', "sh", *command)
