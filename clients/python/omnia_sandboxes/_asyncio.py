@@ -10,7 +10,7 @@ import uuid
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import Any, Protocol, TypeVar
 
 from . import _code, _gateway, _info, _proposals, _settings, _snapshots
 from ._acquire import Acquisition, discard, discard_all, end_all
@@ -34,13 +34,18 @@ from ._transport.front import Front, retry
 from ._transport.http import after
 from ._transport.wait import check_progress
 
-if TYPE_CHECKING:
-    from ._sandbox import Sandbox
-
 Self = TypeVar("Self", bound="AsyncSandbox")
 
 
-@dataclass(frozen=True)
+class _SandboxLike(Protocol):
+    """A blocking Sandbox, or a sandbox that was just acquired."""
+
+    _front: Front
+    session: str
+    mcp_url: str
+
+
+@dataclass
 class _Acquired:
     _front: Front
     session: str
@@ -59,7 +64,7 @@ class AsyncSandbox:
     ```
     """
 
-    def __init__(self, sandbox: Sandbox | _Acquired) -> None:
+    def __init__(self, sandbox: _SandboxLike) -> None:
         self._front: Front = sandbox._front
         self.session: str = sandbox.session
         self.mcp_url: str = sandbox.mcp_url

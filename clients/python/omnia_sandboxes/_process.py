@@ -8,7 +8,7 @@ import math
 import time
 import weakref
 from contextlib import closing
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from ._blocking import notify
 from ._errors import Interrupted, NotReady, ToolError, error_for, interrupted
@@ -16,9 +16,6 @@ from ._output import KEPT_BYTES, OnData, OnText, Transcript
 from ._results import CommandResult
 from ._transport.front import Front, Stream
 from ._transport.http import PIECE_BYTES, after
-
-if TYPE_CHECKING:
-    from ._handles import CommandHandle
 
 SERVICE = "/process.Process/"
 # The pauses before each new attempt to attach. They outlast the restart of a gateway.
@@ -165,10 +162,17 @@ class Follower:
         return self._process.transcript.take(message)
 
 
+class _HandleLike(Protocol):
+    """A handle of a process, such as the blocking CommandHandle."""
+
+    _process: Process
+    pid: int
+
+
 class AsyncCommandHandle:
     """CommandHandle for asyncio, with all its methods but output. Cancelling wait leaves the process running."""
 
-    def __init__(self, handle: Process | CommandHandle) -> None:
+    def __init__(self, handle: Process | _HandleLike) -> None:
         self._process: Process = handle if isinstance(handle, Process) else handle._process
         self.pid = handle.pid
 
