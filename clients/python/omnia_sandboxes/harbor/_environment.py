@@ -35,7 +35,8 @@ from .._evaluations.turns import Turns
 from .._settings import ALL_HOSTS
 from .._transport.front import retry
 from .._transport.wait import together
-from . import _commands, _faults, _task
+from . import _commands, _task
+from ._faults import Faults, of_trial
 from ._task import MAIN_SERVICE
 
 T = TypeVar("T")
@@ -120,9 +121,9 @@ class OmniaEnvironment(BaseEnvironment):
             raise ValueError(f"Omnia sandboxes cannot run {self.environment_name}, which has {'; '.join(found)}")
 
     @functools.cached_property
-    def _faults(self) -> _faults.Faults:
+    def _faults(self) -> Faults:
         """Harbor sets context_id only after the constructor."""
-        return _faults.of_trial(self.context_id)
+        return of_trial(self.context_id)
 
     @property
     def _run(self) -> CheckedRun:
