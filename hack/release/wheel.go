@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -36,21 +37,21 @@ func pythonVersion(version string) string {
 
 // writeWheel builds the Python package from a copy that has the release's version, the README and the license.
 func (r *release) writeWheel(ctx context.Context, readme []byte) error {
-	files, err := readMatching(filepath.Join(r.root, "clients", "python"),
-		"pyproject.toml", "omnia_sandboxes/*.py", "omnia_sandboxes/py.typed")
+	files, err := readPythonPackage(filepath.Join(r.root, "clients", "python"))
 	if err != nil {
 		return err
 	}
+	version := fmt.Appendf(nil, "__version__ = %q", pythonVersion(r.version))
 	for i, f := range files {
-		text := versionLine.ReplaceAllString(string(f.content), fmt.Sprintf("__version__ = %q", pythonVersion(r.version)))
-		files[i].content = []byte(strings.ReplaceAll(text, "\n[project]\n", "\n[project]\nreadme = \"README.md\"\n"))
+		files[i].content = versionLine.ReplaceAll(f.content, version)
 	}
 	source := filepath.Join(r.work, "python")
-	if err := os.MkdirAll(filepath.Join(source, "omnia_sandboxes"), 0o755); err != nil {
-		return err
-	}
 	for _, f := range append(files, r.license, file{"README.md", 0o644, readme}) {
-		if err := os.WriteFile(filepath.Join(source, f.name), f.content, 0o644); err != nil {
+		path := filepath.Join(source, f.name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			return err
+		}
+		if err := os.WriteFile(path, f.content, 0o644); err != nil {
 			return err
 		}
 	}
@@ -60,6 +61,21 @@ func (r *release) writeWheel(ctx context.Context, readme []byte) error {
 	}
 	env := []string{"PYTHONPATH=" + installed, fmt.Sprint("SOURCE_DATE_EPOCH=", archiveTime.Unix())}
 	return runPython(ctx, env, "python3", "-m", "flit_core.wheel", "--outdir", r.output("."), source)
+}
+
+// readPythonPackage reads the manifest, and the sources of the package and of all its subpackages.
+func readPythonPackage(folder string) ([]file, error) {
+	names := []string{"pyproject.toml", "omnia_sandboxes/py.typed"}
+	err := fs.WalkDir(os.DirFS(folder), "omnia_sandboxes", func(name string, _ fs.DirEntry, err error) error {
+		if strings.HasSuffix(name, ".py") {
+			names = append(names, name)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return readMatching(folder, names...)
 }
 
 // installBackend returns the folder that has the backend. Only the first release of a user needs the network for it.
