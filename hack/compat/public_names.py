@@ -13,7 +13,11 @@ PROTOCOLS = ("__enter__", "__exit__", "__aenter__", "__aexit__", "__iter__", "__
 def parameters(name: str, function: Callable[..., object]) -> Iterator[tuple[str, str]]:
     for position, parameter in enumerate(inspect.signature(function).parameters.values()):
         variadic = parameter.kind in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD)
-        how = "by keyword" if parameter.kind in (parameter.KEYWORD_ONLY, parameter.VAR_KEYWORD) else f"at position {position}"
+        how = (
+            "by keyword"
+            if parameter.kind in (parameter.KEYWORD_ONLY, parameter.VAR_KEYWORD)
+            else f"at position {position}"
+        )
         if parameter.default is not parameter.empty:
             how += f", default {parameter.default!r}"
         elif not variadic:

@@ -27,7 +27,11 @@ class Acquisition:
     """One caller's wait for a sandbox."""
 
     def __init__(
-        self, front: Front, timeout: float, headers: Mapping[str, str] | None = None, on_progress: OnText | None = None,
+        self,
+        front: Front,
+        timeout: float,
+        headers: Mapping[str, str] | None = None,
+        on_progress: OnText | None = None,
     ) -> None:
         self._front = front
         self._wait = Wait("sandbox", timeout, on_progress)
@@ -55,10 +59,17 @@ class Acquisition:
     async def connect(self) -> None:
         """Waits until the sandbox's MCP server answers."""
         front = self._front
-        await self._wait.repeat(lambda: mcp.request(
-            front.client, front.url, "tools/list", {}, self._wait.deadline, self._headers,
-            lambda _, text: self._wait.report(text),
-        ))
+        await self._wait.repeat(
+            lambda: mcp.request(
+                front.client,
+                front.url,
+                "tools/list",
+                {},
+                self._wait.deadline,
+                self._headers,
+                lambda _, text: self._wait.report(text),
+            )
+        )
 
     async def fail_on_loss(self) -> None:
         """Ties the front to the tool server that runs now."""

@@ -35,7 +35,8 @@ WINDOWS = os.name == "nt"
 WINDOWS_MAX_PATH = 248
 # On Windows, such a name is refused, or means another file, a drive or a device.
 NOT_ON_WINDOWS = re.compile(
-    r'[<>:"|?*\\\x00-\x1f]|[. ]$|^(con|prn|aux|nul|conin\$|conout\$|(com|lpt)[0-9¹²³]) *(\.|$)', re.IGNORECASE,
+    r'[<>:"|?*\\\x00-\x1f]|[. ]$|^(con|prn|aux|nul|conin\$|conout\$|(com|lpt)[0-9¹²³]) *(\.|$)',
+    re.IGNORECASE,
 )
 # The errors by which a file system refuses a name, and a link. Windows reports a missing privilege as EINVAL.
 NAME_ERRORS = (errno.ENAMETOOLONG, errno.EILSEQ, errno.EINVAL)
@@ -186,7 +187,13 @@ def _entries(source: IO[bytes]) -> Iterator[tuple[tarfile.TarInfo, tarfile.TarFi
     records: dict[str, str] = {}
     try:
         with tarfile.open(
-            None, "r|", rationed, READ_BYTES, tarinfo=_Header, pax_headers=records, encoding="utf-8",
+            None,
+            "r|",
+            rationed,
+            READ_BYTES,
+            tarinfo=_Header,
+            pax_headers=records,
+            encoding="utf-8",
         ) as archive:
             while header := archive.next():
                 archive.members.clear()  # type: ignore[attr-defined]

@@ -75,16 +75,37 @@ class AsyncSandbox:
 
     @classmethod
     async def create(
-        cls: type[Self], runtime: str, session: str | None = None, sandbox: str | None = None,
-        namespace: str | None = None, *, timeout: float = 180, instance: str | None = None, port: str | None = None,
-        path: str | None = None, transport: str | None = None, mount_role: str | None = None,
-        mount_id: str | None = None, replaces_session: str | None = None, delegation: str | None = None,
-        envs: Mapping[str, str] | None = None, metadata: Mapping[str, str] | None = None,
-        keep_for: float | None = None, end_after: float | None = None, suspend_at_end: bool = False,
-        client: Client | None = None, image: str | None = None, cpu: float | str | None = None,
-        memory: float | str | None = None, disk: float | str | None = None, network: bool = True,
-        fail_on_loss: bool = False, on_progress: OnText | None = None, snapshot: str | Snapshot | None = None,
-        shared_memory: float | str | None = None, hosts: Collection[str] | None = None,
+        cls: type[Self],
+        runtime: str,
+        session: str | None = None,
+        sandbox: str | None = None,
+        namespace: str | None = None,
+        *,
+        timeout: float = 180,
+        instance: str | None = None,
+        port: str | None = None,
+        path: str | None = None,
+        transport: str | None = None,
+        mount_role: str | None = None,
+        mount_id: str | None = None,
+        replaces_session: str | None = None,
+        delegation: str | None = None,
+        envs: Mapping[str, str] | None = None,
+        metadata: Mapping[str, str] | None = None,
+        keep_for: float | None = None,
+        end_after: float | None = None,
+        suspend_at_end: bool = False,
+        client: Client | None = None,
+        image: str | None = None,
+        cpu: float | str | None = None,
+        memory: float | str | None = None,
+        disk: float | str | None = None,
+        network: bool = True,
+        fail_on_loss: bool = False,
+        on_progress: OnText | None = None,
+        snapshot: str | Snapshot | None = None,
+        shared_memory: float | str | None = None,
+        hosts: Collection[str] | None = None,
     ) -> Self:
         """Gets the session's sandbox, or a new one, and waits up to timeout seconds for it. See Sandbox.create."""
         chosen = _settings.chosen(image, cpu, memory, disk, network, shared_memory, hosts)
@@ -96,12 +117,21 @@ class AsyncSandbox:
         client = client or Client()
         name = str(uuid.uuid4()) if session is None else session
         url = client._sandbox_url(
-            runtime, name, sandbox, namespace, instance=instance, port=port, path=path, transport=transport,
+            runtime,
+            name,
+            sandbox,
+            namespace,
+            instance=instance,
+            port=port,
+            path=path,
+            transport=transport,
         )
         front = Front(url, client)
         front.settings = chosen
         mount = {
-            "Omnia-Mount-Role": mount_role, "Omnia-Mount-Id": mount_id, "Omnia-Replaces-Session": replaces_session,
+            "Omnia-Mount-Role": mount_role,
+            "Omnia-Mount-Id": mount_id,
+            "Omnia-Replaces-Session": replaces_session,
             "X-Omnia-Delegation": delegation,
         }
         headers = {header: value.strip() for header, value in mount.items() if value}
@@ -124,10 +154,19 @@ class AsyncSandbox:
 
     @classmethod
     async def create_group(
-        cls: type[Self], runtime: str, members: Mapping[str, Mapping[str, Any]], session: str | None = None,
-        namespace: str | None = None, *, timeout: float = 180, metadata: Mapping[str, str] | None = None,
-        keep_for: float | None = None, end_after: float | None = None, fail_on_loss: bool = False,
-        on_progress: OnText | None = None, client: Client | None = None,
+        cls: type[Self],
+        runtime: str,
+        members: Mapping[str, Mapping[str, Any]],
+        session: str | None = None,
+        namespace: str | None = None,
+        *,
+        timeout: float = 180,
+        metadata: Mapping[str, str] | None = None,
+        keep_for: float | None = None,
+        end_after: float | None = None,
+        fail_on_loss: bool = False,
+        on_progress: OnText | None = None,
+        client: Client | None = None,
     ) -> dict[str, Self]:
         """Gets the session's group, or a new one, and returns its sandboxes by name. See Sandbox.create_group."""
         caller = client or Client()
@@ -137,8 +176,12 @@ class AsyncSandbox:
             return Front(caller._sandbox_url(runtime, name, sandbox, namespace, instance=member), caller)
 
         common = {
-            "timeout": timeout, "metadata": metadata, "keep_for": keep_for, "end_after": end_after,
-            "fail_on_loss": fail_on_loss, "on_progress": on_progress,
+            "timeout": timeout,
+            "metadata": metadata,
+            "keep_for": keep_for,
+            "end_after": end_after,
+            "fail_on_loss": fail_on_loss,
+            "on_progress": on_progress,
         }
         group = Group(members, common, front_of)
         is_new = session is None or not await group.may_exist()
@@ -153,22 +196,43 @@ class AsyncSandbox:
 
     @classmethod
     async def connect(
-        cls: type[Self], runtime: str, session: str, sandbox: str | None = None, namespace: str | None = None, *,
-        timeout: float = 180, instance: str | None = None, port: str | None = None, path: str | None = None,
-        transport: str | None = None, client: Client | None = None,
+        cls: type[Self],
+        runtime: str,
+        session: str,
+        sandbox: str | None = None,
+        namespace: str | None = None,
+        *,
+        timeout: float = 180,
+        instance: str | None = None,
+        port: str | None = None,
+        path: str | None = None,
+        transport: str | None = None,
+        client: Client | None = None,
     ) -> Self:
         """Gets the session's sandbox, and raises Ended if it has none."""
         client = client or Client()
         url = client._sandbox_url(
-            runtime, session, sandbox, namespace, instance=instance, port=port, path=path, transport=transport,
+            runtime,
+            session,
+            sandbox,
+            namespace,
+            instance=instance,
+            port=port,
+            path=path,
+            transport=transport,
         )
         await Acquisition(Front(_gateway.must_exist(url), client), timeout).connect()
         return cls(_Acquired(Front(url, client), session, _gateway.must_exist(url)))
 
     @classmethod
     async def list(
-        cls, runtime: str, namespace: str | None = None, *, metadata: Mapping[str, str] | None = None,
-        state: str | None = None, client: Client | None = None,
+        cls,
+        runtime: str,
+        namespace: str | None = None,
+        *,
+        metadata: Mapping[str, str] | None = None,
+        state: str | None = None,
+        client: Client | None = None,
     ) -> builtins.list[SandboxInfo]:
         """Returns the runtime's sandboxes that have all of this metadata and this state, the newest first."""
         front = _runtime_front(runtime, namespace, client)
@@ -176,7 +240,12 @@ class AsyncSandbox:
 
     @classmethod
     async def kill_all(
-        cls, runtime: str, namespace: str | None = None, *, metadata: Mapping[str, str], client: Client | None = None,
+        cls,
+        runtime: str,
+        namespace: str | None = None,
+        *,
+        metadata: Mapping[str, str],
+        client: Client | None = None,
     ) -> int:
         """Ends the runtime's sandboxes that have all of this metadata, and counts them. See Sandbox.kill_all."""
         if not isinstance(metadata, Mapping) or not metadata:
@@ -192,7 +261,11 @@ class AsyncSandbox:
 
     @classmethod
     async def list_snapshots(
-        cls, runtime: str, namespace: str | None = None, *, client: Client | None = None,
+        cls,
+        runtime: str,
+        namespace: str | None = None,
+        *,
+        client: Client | None = None,
     ) -> builtins.list[Snapshot]:
         """Returns the runtime's snapshots, the newest first."""
         front = _runtime_front(runtime, namespace, client)
@@ -200,24 +273,44 @@ class AsyncSandbox:
 
     @classmethod
     async def delete_snapshot(
-        cls, runtime: str, snapshot: str | Snapshot, namespace: str | None = None, *, client: Client | None = None,
+        cls,
+        runtime: str,
+        snapshot: str | Snapshot,
+        namespace: str | None = None,
+        *,
+        client: Client | None = None,
     ) -> bool:
         """Deletes a snapshot, and returns False if there was none. Sandboxes that started from it are unaffected."""
         return await _snapshots.delete(_runtime_front(runtime, namespace, client), _snapshots.reference(snapshot))
 
     @classmethod
     async def build(
-        cls, runtime: str, folder: str | os.PathLike[str], name: str | None = None, namespace: str | None = None, *,
-        dockerfile: str | os.PathLike[str] = "Dockerfile", args: Mapping[str, str] | None = None,
-        sandbox: str | None = None, cpu: float | str | None = None, memory: float | str | None = None,
-        disk: float | str | None = None, network: bool = True, keep: bool = False, cache: bool = True,
-        start: bool = True, timeout: float = BUILD_SECONDS, on_log: OnText | None = None, client: Client | None = None,
+        cls,
+        runtime: str,
+        folder: str | os.PathLike[str],
+        name: str | None = None,
+        namespace: str | None = None,
+        *,
+        dockerfile: str | os.PathLike[str] = "Dockerfile",
+        args: Mapping[str, str] | None = None,
+        sandbox: str | None = None,
+        cpu: float | str | None = None,
+        memory: float | str | None = None,
+        disk: float | str | None = None,
+        network: bool = True,
+        keep: bool = False,
+        cache: bool = True,
+        start: bool = True,
+        timeout: float = BUILD_SECONDS,
+        on_log: OnText | None = None,
+        client: Client | None = None,
         target: str | None = None,
     ) -> Template:
         """Builds a template from a Dockerfile. See Sandbox.build."""
         _snapshots.check_name(name)
         options = {
-            "names": [name] if name else None, "keep": keep,
+            "names": [name] if name else None,
+            "keep": keep,
             "settings": _settings.chosen(None, cpu, memory, disk, network),
             "recipe": {"sandbox": sandbox, "skipCache": not cache},
         }
@@ -228,7 +321,11 @@ class AsyncSandbox:
         return await build.run(Path(folder), Path(folder, dockerfile), fields, options)
 
     async def snapshot(
-        self, name: str | None = None, keep: bool = False, *, timeout: float = SNAPSHOT_SECONDS,
+        self,
+        name: str | None = None,
+        keep: bool = False,
+        *,
+        timeout: float = SNAPSHOT_SECONDS,
         on_progress: OnText | None = None,
     ) -> Snapshot:
         """Saves the sandbox's files, so that new sandboxes can start from them. See Sandbox.snapshot."""
@@ -244,15 +341,26 @@ class AsyncSandbox:
 
     @classmethod
     async def wait_for_decision(
-        cls, runtime: str, proposal: str | Proposal, namespace: str | None = None, *, timeout: float = math.inf,
+        cls,
+        runtime: str,
+        proposal: str | Proposal,
+        namespace: str | None = None,
+        *,
+        timeout: float = math.inf,
         client: Client | None = None,
     ) -> Proposal:
         """Returns a proposal once it is no longer Pending. See Sandbox.wait_for_decision."""
         return await _proposals.wait_for_decision(_runtime_front(runtime, namespace, client), proposal, timeout)
 
     async def fork(
-        self: Self, count: int = 1, *, timeout: float = 180, keep_for: float | None = None,
-        end_after: float | None = None, fail_on_loss: bool | None = None, on_progress: OnText | None = None,
+        self: Self,
+        count: int = 1,
+        *,
+        timeout: float = 180,
+        keep_for: float | None = None,
+        end_after: float | None = None,
+        fail_on_loss: bool | None = None,
+        on_progress: OnText | None = None,
     ) -> builtins.list[Self]:
         """Returns count new sandboxes with this one's files and settings, or none at all. See Sandbox.fork."""
         if fail_on_loss is None:
@@ -296,9 +404,16 @@ class AsyncSandbox:
         self._front.forget_token()
 
     async def run_code(
-        self, code: str, *, context: str | None = None, language: str | None = None,
-        envs: Mapping[str, str] | None = None, timeout: float = 60, on_stdout: OnText | None = None,
-        on_stderr: OnText | None = None, on_result: Callable[[Result], object] | None = None,
+        self,
+        code: str,
+        *,
+        context: str | None = None,
+        language: str | None = None,
+        envs: Mapping[str, str] | None = None,
+        timeout: float = 60,
+        on_stdout: OnText | None = None,
+        on_stderr: OnText | None = None,
+        on_result: Callable[[Result], object] | None = None,
     ) -> Execution:
         """Runs code, once. Its variables stay for later code. See Sandbox.run_code."""
         return await _code.run(self._front, code, context, language, envs, timeout, on_stdout, on_stderr, on_result)
@@ -308,7 +423,10 @@ class AsyncSandbox:
         return self._front.client._headers()
 
     async def call(
-        self, tool: str, arguments: Mapping[str, Any] | None = None, *,
+        self,
+        tool: str,
+        arguments: Mapping[str, Any] | None = None,
+        *,
         timeout: float = MAX_COMMAND_SECONDS + SLACK_SECONDS,
     ) -> dict[str, Any]:
         """Calls any tool, once, and returns MCP's result. See Sandbox.call."""

@@ -74,7 +74,11 @@ class Build:
             raise
 
     async def run(
-        self, folder: Path, file: Path, dockerfile: Mapping[str, object], options: Mapping[str, object],
+        self,
+        folder: Path,
+        file: Path,
+        dockerfile: Mapping[str, object],
+        options: Mapping[str, object],
     ) -> Template:
         """dockerfile has the fields of the request's dockerfile, except for its text and its files."""
         parsed = await self.parse(file, dockerfile, options)
@@ -83,7 +87,9 @@ class Build:
         await self._start(file, dockerfile, options)
         answer = await self._follow()
         return Template(
-            answer["snapshotID"], answer["reason"] == "Cached", tuple(parsed.get("entrypoint", ())),
+            answer["snapshotID"],
+            answer["reason"] == "Cached",
+            tuple(parsed.get("entrypoint", ())),
             tuple(parsed.get("cmd", ())),
         )
 

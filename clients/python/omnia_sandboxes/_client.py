@@ -31,9 +31,14 @@ class Client:
     """
 
     def __init__(
-        self, url: str | None = None, *, token: str | Callable[[], str] | None = None,
-        token_file: str | os.PathLike[str] | None = None, namespace: str | None = None,
-        ca_file: str | os.PathLike[str] | None = None, proxy: str | None = None,
+        self,
+        url: str | None = None,
+        *,
+        token: str | Callable[[], str] | None = None,
+        token_file: str | os.PathLike[str] | None = None,
+        namespace: str | None = None,
+        ca_file: str | os.PathLike[str] | None = None,
+        proxy: str | None = None,
     ) -> None:
         if url is not None and not url.startswith(("http://", "https://")):
             raise _misconfigured(f"url is {url!r}: give a URL like {_gateway.DEFAULT_GATEWAY}")
@@ -51,7 +56,10 @@ class Client:
 
     @classmethod
     def from_kubeconfig(
-        cls, kubeconfig: str | os.PathLike[str] | None = None, *, context: str | None = None,
+        cls,
+        kubeconfig: str | os.PathLike[str] | None = None,
+        *,
+        context: str | None = None,
         namespace: str | None = None,
     ) -> Client:
         """Uses sandboxes with your own rights, through the plugin kubectl sandbox. The defaults are kubectl's.
@@ -79,7 +87,12 @@ class Client:
         self.close()
 
     def _sandbox_url(
-        self, runtime: str, session: str, sandbox: str | None, namespace: str | None, **query: str | None,
+        self,
+        runtime: str,
+        session: str,
+        sandbox: str | None,
+        namespace: str | None,
+        **query: str | None,
     ) -> str:
         gateway = self._url or _gateway.default_gateway()
         namespace = namespace or self._namespace or _gateway.default_namespace(self._token)
@@ -147,7 +160,10 @@ def _start_plugin(flags: list[str]) -> tuple[subprocess.Popen[bytes], dict[str, 
             # In its own session, Ctrl-C does not end it before the program has released its sandboxes.
             plugin = subprocess.Popen(
                 [*program, "mcp", "--listen=127.0.0.1:0", "--attached", *flags],
-                stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, start_new_session=True,
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=log,
+                start_new_session=True,
                 creationflags=getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0),
             )
         except OSError as error:

@@ -67,17 +67,32 @@ class Execution:
 
 
 def _result(event: Mapping[str, Any]) -> Result:
-    forms: dict[str, Any] = {name: event.get(name) for name in ("text", "html", "markdown", "svg", "latex", "json", "is_main_result")}
+    forms: dict[str, Any] = {
+        name: event.get(name) for name in ("text", "html", "markdown", "svg", "latex", "json", "is_main_result")
+    }
     forms.update({name: base64.b64decode(event[name]) for name in ("png", "jpeg", "pdf") if name in event})
     return Result(**forms)
 
 
 async def run(
-    front: Front, code: str, context: str | None, language: str | None, envs: Mapping[str, str] | None, timeout: float,
-    on_stdout: OnText | None, on_stderr: OnText | None, on_result: Callable[[Result], object] | None,
+    front: Front,
+    code: str,
+    context: str | None,
+    language: str | None,
+    envs: Mapping[str, str] | None,
+    timeout: float,
+    on_stdout: OnText | None,
+    on_stderr: OnText | None,
+    on_result: Callable[[Result], object] | None,
 ) -> Execution:
     # Without timeout_ms, the sandbox would give results in the form that E2B's SDKs expect.
-    request = {"code": code, "context_id": context, "language": language, "env_vars": dict(envs or {}), "timeout_ms": milliseconds(timeout)}
+    request = {
+        "code": code,
+        "context_id": context,
+        "language": language,
+        "env_vars": dict(envs or {}),
+        "timeout_ms": milliseconds(timeout),
+    }
     tails, callbacks = {"stdout": Tail(), "stderr": Tail()}, {"stdout": on_stdout, "stderr": on_stderr}
     results: list[Result] = []
     error, size = None, 0

@@ -61,22 +61,46 @@ class AsyncCommands:
 
     @overload
     async def run(
-        self, cmd: str | Sequence[str], cwd: str | None = ..., envs: Mapping[str, str] | None = ...,
-        timeout: float | None = ..., on_stdout: OnText | None = ..., on_stderr: OnText | None = ..., *,
-        stdin: str | bytes | None = ..., background: Literal[False] = ..., user: str | None = ...,
+        self,
+        cmd: str | Sequence[str],
+        cwd: str | None = ...,
+        envs: Mapping[str, str] | None = ...,
+        timeout: float | None = ...,
+        on_stdout: OnText | None = ...,
+        on_stderr: OnText | None = ...,
+        *,
+        stdin: str | bytes | None = ...,
+        background: Literal[False] = ...,
+        user: str | None = ...,
         max_output_bytes: int = ...,
     ) -> CommandResult: ...
     @overload
     async def run(
-        self, cmd: str | Sequence[str], cwd: str | None = ..., envs: Mapping[str, str] | None = ...,
-        timeout: float | None = ..., on_stdout: OnText | None = ..., on_stderr: OnText | None = ..., *,
-        stdin: str | bytes | bool | None = ..., background: Literal[True], user: str | None = ...,
+        self,
+        cmd: str | Sequence[str],
+        cwd: str | None = ...,
+        envs: Mapping[str, str] | None = ...,
+        timeout: float | None = ...,
+        on_stdout: OnText | None = ...,
+        on_stderr: OnText | None = ...,
+        *,
+        stdin: str | bytes | bool | None = ...,
+        background: Literal[True],
+        user: str | None = ...,
         max_output_bytes: int = ...,
     ) -> AsyncCommandHandle: ...
     async def run(
-        self, cmd: str | Sequence[str], cwd: str | None = None, envs: Mapping[str, str] | None = None,
-        timeout: float | None = None, on_stdout: OnText | None = None, on_stderr: OnText | None = None, *,
-        stdin: str | bytes | bool | None = None, background: bool = False, user: str | None = None,
+        self,
+        cmd: str | Sequence[str],
+        cwd: str | None = None,
+        envs: Mapping[str, str] | None = None,
+        timeout: float | None = None,
+        on_stdout: OnText | None = None,
+        on_stderr: OnText | None = None,
+        *,
+        stdin: str | bytes | bool | None = None,
+        background: bool = False,
+        user: str | None = None,
         max_output_bytes: int = KEPT_BYTES,
     ) -> CommandResult | AsyncCommandHandle:
         """Runs a string with the class's shell, or a list without a shell, once. See Commands.run."""
@@ -103,7 +127,9 @@ class AsyncCommands:
             raise
         needs_all_output = self._front.fail_on_loss or max_output_bytes > KEPT_BYTES
         if handle.missed_bytes and needs_all_output:
-            message = f"the command has run, but {handle.missed_bytes} bytes of its output were lost while its connection"
+            message = (
+                f"the command has run, but {handle.missed_bytes} bytes of its output were lost while its connection"
+            )
             raise Interrupted(message + " was broken: run it again, or redirect its output to a file", "Interrupted")
         return result
 
@@ -115,8 +141,15 @@ class AsyncPty:
         self._front = front
 
     async def create(
-        self, cmd: str | Sequence[str] | None = None, *, rows: int = 24, cols: int = 80, cwd: str | None = None,
-        envs: Mapping[str, str] | None = None, timeout: float | None = None, user: str | None = None,
+        self,
+        cmd: str | Sequence[str] | None = None,
+        *,
+        rows: int = 24,
+        cols: int = 80,
+        cwd: str | None = None,
+        envs: Mapping[str, str] | None = None,
+        timeout: float | None = None,
+        user: str | None = None,
     ) -> AsyncCommandHandle:
         """Starts a command in a new terminal, by default the class's shell. See Pty.create."""
         request = _request(cmd or ["", "-i"], cwd, {"TERM": "xterm-256color", **(envs or {})}, timeout)
@@ -147,7 +180,10 @@ def _text(value: object) -> object:
 
 
 def _request(
-    cmd: str | Sequence[str], cwd: str | None, envs: Mapping[str, str] | None, timeout: float | None,
+    cmd: str | Sequence[str],
+    cwd: str | None,
+    envs: Mapping[str, str] | None,
+    timeout: float | None,
 ) -> dict[str, Any]:
     if not cmd:
         raise SandboxError("cmd is empty: give a command line, or a program and its arguments", "BadRequest")
@@ -158,8 +194,15 @@ def _request(
 
 
 async def _run(
-    front: Front, cmd: str | Sequence[str], cwd: str | None, envs: Mapping[str, str] | None, timeout: float | None,
-    stdin: bytes, on_stdout: OnText | None, on_stderr: OnText | None, max_output_bytes: int,
+    front: Front,
+    cmd: str | Sequence[str],
+    cwd: str | None,
+    envs: Mapping[str, str] | None,
+    timeout: float | None,
+    stdin: bytes,
+    on_stdout: OnText | None,
+    on_stderr: OnText | None,
+    max_output_bytes: int,
 ) -> CommandResult:
     """Runs a command that is killed if its stream closes."""
     try:
@@ -174,7 +217,9 @@ async def _run(
     with _fallback.unless_unsupported():  # not around the callbacks, whose errors would run the command again
         stream = await front.stream(SERVICE + "Run", request, stdin, deadline=deadline, read_error=basic_error)
     if stream is None:
-        return await _fallback.run(front, cmd, cwd, envs, timeout, stdin, on_stdout, on_stderr, max_output_bytes, deadline)
+        return await _fallback.run(
+            front, cmd, cwd, envs, timeout, stdin, on_stdout, on_stderr, max_output_bytes, deadline
+        )
     transcript = Transcript(max_output_bytes)
     with closing(stream):
         message = await stream.next(basic_error)
@@ -188,8 +233,13 @@ async def _run(
 
 
 async def _start(
-    front: Front, request: Mapping[str, Any], user: str | None, on_stdout: OnText | None = None,
-    on_stderr: OnText | None = None, kept_bytes: int = KEPT_BYTES, read_error: ReadError = tool_error,
+    front: Front,
+    request: Mapping[str, Any],
+    user: str | None,
+    on_stdout: OnText | None = None,
+    on_stderr: OnText | None = None,
+    kept_bytes: int = KEPT_BYTES,
+    read_error: ReadError = tool_error,
 ) -> tuple[Process, Stream]:
     tag = str(uuid.uuid4())
     try:

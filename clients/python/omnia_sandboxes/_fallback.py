@@ -36,8 +36,16 @@ def unless_unsupported() -> Iterator[None]:
 
 
 async def run(
-    front: Front, cmd: str | Sequence[str], cwd: str | None, envs: Mapping[str, str] | None, timeout: float | None,
-    stdin: bytes, on_stdout: OnText | None, on_stderr: OnText | None, max_output_bytes: int, deadline: float,
+    front: Front,
+    cmd: str | Sequence[str],
+    cwd: str | None,
+    envs: Mapping[str, str] | None,
+    timeout: float | None,
+    stdin: bytes,
+    on_stdout: OnText | None,
+    on_stderr: OnText | None,
+    max_output_bytes: int,
+    deadline: float,
 ) -> CommandResult:
     async def on_progress(stream: str, text: str) -> None:
         await notify({"stdout": on_stdout, "stderr": on_stderr}.get(stream), text)
@@ -57,8 +65,12 @@ async def run(
     stdout.add(result["stdout"].encode())
     stderr.add(result["stderr"].encode())
     return CommandResult(
-        stdout.text(), stderr.text(), result["exit_code"], result["timed_out"],
-        result["truncated"] or stdout.truncated or stderr.truncated, result.get("out_of_memory", False),
+        stdout.text(),
+        stderr.text(),
+        result["exit_code"],
+        result["timed_out"],
+        result["truncated"] or stdout.truncated or stderr.truncated,
+        result.get("out_of_memory", False),
         result.get("sandbox_notice") or answer.get("_meta", {}).get("sandbox.omnia/notice"),
         result.get("output_may_be_missing", False),
     )

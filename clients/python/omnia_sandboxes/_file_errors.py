@@ -35,8 +35,12 @@ class NotADirectory(_FileError, NotADirectoryError):
 
 
 _CLASSES: dict[str | None, type[_FileError]] = {
-    "ENOENT": FileNotFound, "EACCES": PermissionDenied, "EPERM": PermissionDenied, "EROFS": PermissionDenied,
-    "EISDIR": IsADirectory, "ENOTDIR": NotADirectory,
+    "ENOENT": FileNotFound,
+    "EACCES": PermissionDenied,
+    "EPERM": PermissionDenied,
+    "EROFS": PermissionDenied,
+    "EISDIR": IsADirectory,
+    "ENOTDIR": NotADirectory,
 }
 
 

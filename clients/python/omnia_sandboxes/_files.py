@@ -43,7 +43,12 @@ class Download:
 
     @classmethod
     async def open(
-        cls, front: Front, path: str, max_bytes: int, deadline: float = math.inf, read_error: ReadError = file_error,
+        cls,
+        front: Front,
+        path: str,
+        max_bytes: int,
+        deadline: float = math.inf,
+        read_error: ReadError = file_error,
     ) -> Download:
         response = await front.open("GET", "/files", {"path": path}, deadline=deadline, read_error=read_error)
         return cls(response, path, max_bytes)
@@ -65,16 +70,31 @@ class AsyncFiles:
 
     @overload
     async def read(
-        self, path: str, format: Literal["text"] = ..., *, max_bytes: int = ..., timeout: float = ...,
+        self,
+        path: str,
+        format: Literal["text"] = ...,
+        *,
+        max_bytes: int = ...,
+        timeout: float = ...,
         user: str | None = ...,
     ) -> str: ...
     @overload
     async def read(
-        self, path: str, format: Literal["bytes"], *, max_bytes: int = ..., timeout: float = ...,
+        self,
+        path: str,
+        format: Literal["bytes"],
+        *,
+        max_bytes: int = ...,
+        timeout: float = ...,
         user: str | None = ...,
     ) -> bytes: ...
     async def read(
-        self, path: str, format: str = "text", *, max_bytes: int = MAX_READ_BYTES, timeout: float = FILE_SECONDS,
+        self,
+        path: str,
+        format: str = "text",
+        *,
+        max_bytes: int = MAX_READ_BYTES,
+        timeout: float = FILE_SECONDS,
         user: str | None = None,
     ) -> str | bytes:
         """Reads a whole file of at most max_bytes within timeout seconds, as UTF-8 text or as bytes."""
@@ -112,8 +132,13 @@ class AsyncFiles:
             await _post(front, "/files", query, _pieces(partial(file.read, PIECE_BYTES)))
 
     async def download(
-        self, path: str, local: str | os.PathLike[str], *, max_bytes: int = MAX_DOWNLOAD_BYTES,
-        max_entries: int = MAX_DOWNLOAD_ENTRIES, user: str | None = None,
+        self,
+        path: str,
+        local: str | os.PathLike[str],
+        *,
+        max_bytes: int = MAX_DOWNLOAD_BYTES,
+        max_entries: int = MAX_DOWNLOAD_ENTRIES,
+        user: str | None = None,
     ) -> builtins.list[str]:
         """Copies a file to a local path, or what is in a folder into a local folder. See Files.download."""
         front = self._front.as_user(user)
@@ -150,7 +175,12 @@ class AsyncFiles:
         return _described(await _entry(self._front.as_user(user), "Move", source=old_path, destination=new_path))
 
     async def watch_dir(
-        self, path: str, recursive: bool = False, timeout: float | None = None, *, user: str | None = None,
+        self,
+        path: str,
+        recursive: bool = False,
+        timeout: float | None = None,
+        *,
+        user: str | None = None,
     ) -> AsyncWatch:
         """Watches a folder from now on. After timeout seconds, the iteration raises TimeoutError."""
         deadline = after(timeout or None)
@@ -242,8 +272,12 @@ async def _read(front: Front, path: str, max_bytes: int, deadline: float) -> byt
 
 
 async def _post(
-    front: Front, route: str, query: Mapping[str, object], body: bytes | AsyncIterator[bytes],
-    deadline: float = math.inf, read_error: ReadError = file_error,
+    front: Front,
+    route: str,
+    query: Mapping[str, object],
+    body: bytes | AsyncIterator[bytes],
+    deadline: float = math.inf,
+    read_error: ReadError = file_error,
 ) -> None:
     kind = "application/octet-stream"
     response = await front.open("POST", route, query, body, kind, deadline=deadline, read_error=read_error)

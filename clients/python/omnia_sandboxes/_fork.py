@@ -78,7 +78,10 @@ async def _lifetime(source: Front, snapshot: Snapshot, options: ForkOptions) -> 
 
 
 async def _acquire_all(
-    fronts: list[Front], snapshot: Snapshot, lifetime: Mapping[str, float | None], options: ForkOptions,
+    fronts: list[Front],
+    snapshot: Snapshot,
+    lifetime: Mapping[str, float | None],
+    options: ForkOptions,
 ) -> None:
     async def acquire(number: int, front: Front) -> None:
         def report(text: str) -> object:

@@ -19,8 +19,24 @@ MAX_MEMBERS = 16
 Options = Mapping[str, Any]
 # The options of create that a class with groups can honour, and the two that only a member has.
 OPTIONS = (
-    "image", "snapshot", "cpu", "memory", "disk", "shared_memory", "network", "hosts", "envs", "metadata", "sandbox",
-    "timeout", "on_progress", "keep_for", "end_after", "fail_on_loss", "networks", "aliases",
+    "image",
+    "snapshot",
+    "cpu",
+    "memory",
+    "disk",
+    "shared_memory",
+    "network",
+    "hosts",
+    "envs",
+    "metadata",
+    "sandbox",
+    "timeout",
+    "on_progress",
+    "keep_for",
+    "end_after",
+    "fail_on_loss",
+    "networks",
+    "aliases",
 )
 
 
@@ -56,7 +72,10 @@ class Group:
     """One caller's wait for a group. common has the options of create_group, which a member's own replace."""
 
     def __init__(
-        self, members: Mapping[str, Options], common: Options, front_of: Callable[[str, str | None], Front],
+        self,
+        members: Mapping[str, Options],
+        common: Options,
+        front_of: Callable[[str, str | None], Front],
     ) -> None:
         group = describe(members)
         self._members = {name: {**common, **options} for name, options in members.items()}
@@ -118,7 +137,13 @@ class Group:
 def _chosen(options: Options) -> dict[str, object]:
     get = options.get
     chosen = _settings.chosen(
-        get("image"), get("cpu"), get("memory"), get("disk"), get("network", True), get("shared_memory"), get("hosts"),
+        get("image"),
+        get("cpu"),
+        get("memory"),
+        get("disk"),
+        get("network", True),
+        get("shared_memory"),
+        get("hosts"),
     )
     if get("snapshot") is not None:
         chosen["snapshot"] = _snapshots.reference(options["snapshot"])

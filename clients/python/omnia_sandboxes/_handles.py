@@ -24,7 +24,11 @@ class CommandHandle:
     """
 
     def __init__(
-        self, front: Front, pid: int, tag: str | None = None, on_stdout: OnText | None = None,
+        self,
+        front: Front,
+        pid: int,
+        tag: str | None = None,
+        on_stdout: OnText | None = None,
         on_stderr: OnText | None = None,
     ) -> None:
         self.pid = pid
@@ -36,7 +40,10 @@ class CommandHandle:
         return self._process.transcript.missed_bytes
 
     def wait(
-        self, on_stdout: OnText | None = None, on_stderr: OnText | None = None, on_data: OnData | None = None,
+        self,
+        on_stdout: OnText | None = None,
+        on_stderr: OnText | None = None,
+        on_data: OnData | None = None,
         timeout: float | None = None,
     ) -> CommandResult:
         """Passes output to the callbacks until the process ends. on_data gets the bytes of all streams.
@@ -86,8 +93,15 @@ class Pty:
         self._async = AsyncPty(front)
 
     def create(
-        self, cmd: str | Sequence[str] | None = None, *, rows: int = 24, cols: int = 80, cwd: str | None = None,
-        envs: Mapping[str, str] | None = None, timeout: float | None = None, user: str | None = None,
+        self,
+        cmd: str | Sequence[str] | None = None,
+        *,
+        rows: int = 24,
+        cols: int = 80,
+        cwd: str | None = None,
+        envs: Mapping[str, str] | None = None,
+        timeout: float | None = None,
+        user: str | None = None,
     ) -> CommandHandle:
         """Starts a command in a new terminal, by default the class's shell. It is killed after timeout, if given."""
         creating = self._async.create(cmd, rows=rows, cols=cols, cwd=cwd, envs=envs, timeout=timeout, user=user)

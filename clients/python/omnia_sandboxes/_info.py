@@ -45,10 +45,21 @@ def info_of(item: Mapping[str, Any]) -> SandboxInfo:
     cpu, memory, disk = (amount(item.get(name)) for name in ("cpu", "memory", "disk"))
     hosts = hosts_in(item)
     return SandboxInfo(
-        item["sessionID"], sandbox, instance, item["claimName"], item["state"].lower(), item.get("metadata", {}),
-        parse_time(item["createdAt"]), keep_until, end_at, image=item.get("image"), cpu=float(cpu) if cpu else None,
-        memory=memory // MIB if memory else None, disk=disk // MIB if disk else None,
-        network=not item.get("settings", {}).get("noNetwork"), hosts=None if ALL_HOSTS in hosts else hosts,
+        item["sessionID"],
+        sandbox,
+        instance,
+        item["claimName"],
+        item["state"].lower(),
+        item.get("metadata", {}),
+        parse_time(item["createdAt"]),
+        keep_until,
+        end_at,
+        image=item.get("image"),
+        cpu=float(cpu) if cpu else None,
+        memory=memory // MIB if memory else None,
+        disk=disk // MIB if disk else None,
+        network=not item.get("settings", {}).get("noNetwork"),
+        hosts=None if ALL_HOSTS in hosts else hosts,
     )
 
 

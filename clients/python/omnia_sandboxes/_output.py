@@ -30,7 +30,7 @@ class Tail:
     def add(self, data: bytes) -> None:
         self._data += data
         if len(self._data) > self._size:
-            del self._data[:-self._size]
+            del self._data[: -self._size]
             self.truncated = True
 
     def text(self, truncated: bool = False) -> str:
@@ -77,8 +77,12 @@ class Transcript:
         stdout, stderr = self._tails["stdout"], self._tails["stderr"]
         dropped = end.get("truncated", False) or self.missed_bytes > 0
         return CommandResult(
-            stdout.text(dropped), stderr.text(dropped), end["exitCode"], end.get("timedOut", False),
-            dropped or stdout.truncated or stderr.truncated, end.get("outOfMemory", False),
+            stdout.text(dropped),
+            stderr.text(dropped),
+            end["exitCode"],
+            end.get("timedOut", False),
+            dropped or stdout.truncated or stderr.truncated,
+            end.get("outOfMemory", False),
             " ".join(filter(None, [self.notice, end.get("notice")])) or None,
             end.get("outputMayBeMissing", False),
         )

@@ -75,8 +75,13 @@ class Process:
     """What the handles of a process know of it."""
 
     def __init__(
-        self, front: Front, pid: int, tag: str | None = None, on_stdout: OnText | None = None,
-        on_stderr: OnText | None = None, kept_bytes: int = KEPT_BYTES,
+        self,
+        front: Front,
+        pid: int,
+        tag: str | None = None,
+        on_stdout: OnText | None = None,
+        on_stderr: OnText | None = None,
+        kept_bytes: int = KEPT_BYTES,
     ) -> None:
         self.front = front
         self.pid = pid
@@ -134,7 +139,10 @@ class Follower:
         return None
 
     async def drain(
-        self, on_stdout: OnText | None = None, on_stderr: OnText | None = None, on_data: OnData | None = None,
+        self,
+        on_stdout: OnText | None = None,
+        on_stderr: OnText | None = None,
+        on_data: OnData | None = None,
     ) -> CommandResult:
         process = self._process
         with closing(self):
@@ -181,7 +189,10 @@ class AsyncCommandHandle:
         return self._process.transcript.missed_bytes
 
     async def wait(
-        self, on_stdout: OnText | None = None, on_stderr: OnText | None = None, on_data: OnData | None = None,
+        self,
+        on_stdout: OnText | None = None,
+        on_stderr: OnText | None = None,
+        on_data: OnData | None = None,
         timeout: float | None = None,
     ) -> CommandResult:
         """Passes output to the callbacks until the process ends. See CommandHandle.wait."""

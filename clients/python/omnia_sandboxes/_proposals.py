@@ -48,10 +48,17 @@ def _proposal_of(status: Mapping[str, Any]) -> Proposal | None:
     if not proposal:
         return None
     return Proposal(
-        id=proposal["series"], name=status["version"], state=proposal["state"], added=status.get("added", 0),
-        changed=status.get("changed", 0), removed=status.get("removed", 0), conflicts=status.get("conflicts", 0),
-        expires_at=parse_time(proposal["expiresAt"]), decided_by=proposal.get("decidedBy"),
-        reason=proposal.get("reason"), left_out=tuple(proposal.get("leftOut", ())),
+        id=proposal["series"],
+        name=status["version"],
+        state=proposal["state"],
+        added=status.get("added", 0),
+        changed=status.get("changed", 0),
+        removed=status.get("removed", 0),
+        conflicts=status.get("conflicts", 0),
+        expires_at=parse_time(proposal["expiresAt"]),
+        decided_by=proposal.get("decidedBy"),
+        reason=proposal.get("reason"),
+        left_out=tuple(proposal.get("leftOut", ())),
     )
 
 

@@ -34,8 +34,13 @@ def _is_number(value: object) -> bool:
 
 
 def chosen(
-    image: str | None, cpu: float | str | None, memory: float | str | None, disk: float | str | None, network: bool,
-    shared_memory: float | str | None = None, hosts: Collection[str] | None = None,
+    image: str | None,
+    cpu: float | str | None,
+    memory: float | str | None,
+    disk: float | str | None,
+    network: bool,
+    shared_memory: float | str | None = None,
+    hosts: Collection[str] | None = None,
 ) -> dict[str, object]:
     """Checks the options, and returns those that were given as the API's settings."""
     settings: dict[str, object] = {}

@@ -46,8 +46,12 @@ class Snapshot:
 
 def _snapshot_of(item: Mapping[str, Any]) -> Snapshot:
     return Snapshot(
-        id=item["id"], name=item.get("name"), size=item["bytes"], session=item["origin"]["sessionID"],
-        image=item["image"], created_at=parse_time(item["createdAt"]),
+        id=item["id"],
+        name=item.get("name"),
+        size=item["bytes"],
+        session=item["origin"]["sessionID"],
+        image=item["image"],
+        created_at=parse_time(item["createdAt"]),
         expires_at=parse_time(item["expiresAt"]) if "expiresAt" in item else None,
     )
 

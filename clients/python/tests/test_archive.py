@@ -42,7 +42,9 @@ class Unpacking(unittest.TestCase):
         return _archive.unpack(io.BytesIO(b"".join(entries) + bytes(1024)), self.target, 1000, max_entries)
 
     def contents(self):
-        return {str(path.relative_to(self.target)): path.read_bytes() for path in self.target.rglob("*") if path.is_file()}
+        return {
+            str(path.relative_to(self.target)): path.read_bytes() for path in self.target.rglob("*") if path.is_file()
+        }
 
 
 class HostileArchive(Unpacking):
@@ -56,7 +58,12 @@ class HostileArchive(Unpacking):
             "hard link": ("UnsafeArchive", entry("hard", tarfile.LNKTYPE, "../secret")),
             "pipe": ("UnsafeArchive", entry("pipe", tarfile.FIFOTYPE)),
             "a huge header": ("UnsafeArchive", entry("pax", tarfile.XHDTYPE, size=1 << 30), bytes(1 << 20)),
-            "a header that takes long": ("UnsafeArchive", entry("pax", tarfile.XHDTYPE, size=40960), b"1" * 40960, entry("a")),
+            "a header that takes long": (
+                "UnsafeArchive",
+                entry("pax", tarfile.XHDTYPE, size=40960),
+                b"1" * 40960,
+                entry("a"),
+            ),
             "no end": ("Interrupted", entry("cut", size=900)),
             "a huge name": ("UnsafeArchive", entry("n" * 200_000)),
             "endless headers": ("UnsafeArchive", entry("pax", tarfile.XHDTYPE) * 5000),
@@ -72,7 +79,13 @@ class HostileArchive(Unpacking):
                 self.assertEqual(list(self.root.iterdir()), [self.target])
 
     def test_links_that_lead_outside_are_left_out(self):
-        skipped = self.unpack(folder("a"), link("a/top", ".."), link("a/out", "../.."), link("chain", "a/top/.."), link("absolute", "/etc"))
+        skipped = self.unpack(
+            folder("a"),
+            link("a/top", ".."),
+            link("a/out", "../.."),
+            link("chain", "a/top/.."),
+            link("absolute", "/etc"),
+        )
         self.assertEqual(skipped, ["a/out", "chain", "absolute"])
 
     def test_a_link_in_the_target_is_replaced_and_setuid_is_dropped(self):
@@ -118,13 +131,19 @@ class LocalSystem(Unpacking):
         def folding(call):
             return lambda path, *rest: call(path.with_name(path.name.lower()), *rest)
 
-        with patch.object(_archive, "_identity", folding(_archive._identity)), patch.object(_archive, "_write", folding(_archive._write)):
+        with (
+            patch.object(_archive, "_identity", folding(_archive._identity)),
+            patch.object(_archive, "_write", folding(_archive._write)),
+        ):
             for _ in range(2):  # The second time it replaces the files of the first.
                 skipped = self.unpack(file("a", b"1"), file("A", b"2"), folder("d"), folder("D"), file("D/in", b"3"))
                 self.assertEqual((skipped, self.contents()), (["A", "D", "D/in"], {"a": b"1"}))
 
     def test_a_full_disk_is_an_error(self):
-        with patch("tempfile.mkstemp", side_effect=OSError(errno.ENOSPC, "full")), self.assertRaisesRegex(OSError, "full"):
+        with (
+            patch("tempfile.mkstemp", side_effect=OSError(errno.ENOSPC, "full")),
+            self.assertRaisesRegex(OSError, "full"),
+        ):
             self.unpack(entry("file"))
 
 

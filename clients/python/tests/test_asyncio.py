@@ -18,7 +18,10 @@ class SameMethods(unittest.TestCase):
         blocking = Sandbox("http://gateway.example.com/mcp/team/agent/s", "s", "")
         awaited = AsyncSandbox(blocking)
         pairs = [(Sandbox, AsyncSandbox), (CommandHandle, AsyncCommandHandle)]
-        pairs += [(type(getattr(blocking, part)), type(getattr(awaited, part))) for part in ("commands", "files", "pty", "code_contexts")]
+        pairs += [
+            (type(getattr(blocking, part)), type(getattr(awaited, part)))
+            for part in ("commands", "files", "pty", "code_contexts")
+        ]
         for own, other in pairs:
             for name, method in inspect.getmembers(own, inspect.isroutine):
                 if not name.startswith("_") and name not in NOT_AWAITED:

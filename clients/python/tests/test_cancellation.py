@@ -130,7 +130,8 @@ class Cancellation(Case):
         for answers in ([HANG, ok()], [events(START), HANG, ok()]):
             self.check(
                 lambda: self.sandbox.commands.run("sleep inf", timeout=0),
-                {"process.Process": answers}, {"process.Process": len(answers)},
+                {"process.Process": answers},
+                {"process.Process": len(answers)},
             )
             self.assertEqual(self.server.requests[-1][1], "/process.Process/SendSignal")
 

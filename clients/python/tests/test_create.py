@@ -104,8 +104,11 @@ class CreateTest(unittest.TestCase):
 
     def test_a_wrong_group_is_named_before_any_request(self):
         for named, members in {
-            "members is": {f"m{number}": {} for number in range(17)}, "member 'db' is": {"db": "postgres"},
-            "imgae": {"db": {"imgae": "a"}}, "networks is": {"db": {"networks": "back"}}, "cpu is": {"db": {"cpu": 0}},
+            "members is": {f"m{number}": {} for number in range(17)},
+            "member 'db' is": {"db": "postgres"},
+            "imgae": {"db": {"imgae": "a"}},
+            "networks is": {"db": {"networks": "back"}},
+            "cpu is": {"db": {"cpu": 0}},
         }.items():
             self.assertRaisesRegex(SandboxError, named, Sandbox.create_group, "agent", members, client=self.client)
         self.assertEqual(self.routes(), [])
@@ -117,9 +120,14 @@ class CreateTest(unittest.TestCase):
 
     def test_a_wrong_option_is_named_before_any_request(self):
         wrong = {
-            "image": ["", "a b", 1], "cpu": [0, -1, "two", "0.1m", True, math.nan, math.inf], "network": ["none", None],
-            "memory": [0, "2GB", "512", "512m", " 1Gi", "1e999999999"], "disk": ["-1Gi", 0.5, b"1Gi"],
-            "fail_on_loss": ["yes"], "on_progress": ["print"], "hosts": ["example.com", "", [1], False],
+            "image": ["", "a b", 1],
+            "cpu": [0, -1, "two", "0.1m", True, math.nan, math.inf],
+            "network": ["none", None],
+            "memory": [0, "2GB", "512", "512m", " 1Gi", "1e999999999"],
+            "disk": ["-1Gi", 0.5, b"1Gi"],
+            "fail_on_loss": ["yes"],
+            "on_progress": ["print"],
+            "hosts": ["example.com", "", [1], False],
         }
         for option, values in wrong.items():
             for value in values:
@@ -253,7 +261,9 @@ class CreateTest(unittest.TestCase):
         answers = ok(token="t"), events(START), ok(state="Running"), events({"start": {"pid": 2, "missed": 7}}, END)
         sandbox = self.create()
         self.script(*answers)
-        self.assertRaisesRegex(Interrupted, "7 bytes", sandbox.commands.run, "yes", timeout=0, max_output_bytes=10 << 20)
+        self.assertRaisesRegex(
+            Interrupted, "7 bytes", sandbox.commands.run, "yes", timeout=0, max_output_bytes=10 << 20
+        )
         self.script(*answers[1:])
         self.assertTrue(sandbox.commands.run("yes", timeout=0).truncated)
 

@@ -41,24 +41,31 @@ class Programs(Case):
         self.check("atexit.register(say, 'late')", "late\n")
 
     def test_asyncio_in_an_exit_handler(self):
-        self.check("""
+        self.check(
+            """
             async def late():
                 print((await AsyncSandbox(sandbox).commands.run("echo late")).stdout, end="")
             atexit.register(lambda: asyncio.run(late()))
-        """, "late\n")
+        """,
+            "late\n",
+        )
 
     def test_in_a_destructor_at_the_exit(self):
-        self.check("""
+        self.check(
+            """
             class Environment:
                 def __del__(self):
                     self.sandbox.files.write("destroyed", "yes")
                     os.write(1, self.sandbox.files.read("destroyed").encode())
             environment = Environment()
             environment.sandbox = sandbox
-        """, "yes")
+        """,
+            "yes",
+        )
 
     def test_in_a_destructor_that_runs_in_the_event_loop(self):
-        self.check("""
+        self.check(
+            """
             from omnia_sandboxes._blocking import wait
             class Environment:
                 def __del__(self):
@@ -66,10 +73,13 @@ class Programs(Case):
             async def collect():
                 Environment()
             wait(collect())
-        """, "collected\n")
+        """,
+            "collected\n",
+        )
 
     def test_in_a_forked_process(self):
-        self.check("""
+        self.check(
+            """
             import warnings
             warnings.simplefilter("ignore", DeprecationWarning)
             say("before")
@@ -78,17 +88,23 @@ class Programs(Case):
                 os._exit(0)
             os.wait()
             say("parent")
-        """, "before\nchild\nparent\n")
+        """,
+            "before\nchild\nparent\n",
+        )
 
     def test_in_a_running_event_loop(self):
-        self.check("""
+        self.check(
+            """
             async def main():
                 say("as in a notebook")
             asyncio.run(main())
-        """, "as in a notebook\n")
+        """,
+            "as in a notebook\n",
+        )
 
     def test_a_callback_runs_in_the_callers_thread_and_may_raise_anything(self):
-        self.check("""
+        self.check(
+            """
             sandbox.commands.run("echo", on_stdout=lambda _: print(threading.current_thread().name))
             for error in (SystemExit, StopIteration, KeyError):
                 def fail(_):
@@ -97,17 +113,23 @@ class Programs(Case):
                     sandbox.commands.run("echo", on_stdout=fail)
                 except error:
                     say(error.__name__)
-        """, "MainThread\nSystemExit\nStopIteration\nKeyError\n")
+        """,
+            "MainThread\nSystemExit\nStopIteration\nKeyError\n",
+        )
 
     def test_an_async_sandbox_serves_several_event_loops_and_needs_no_closing(self):
-        self.check("""
+        self.check(
+            """
             shared = asyncio.run(AsyncSandbox.connect("agent", sandbox.session))
             for run in (asyncio.run, asyncio.run, asyncio.new_event_loop().run_until_complete):
                 print(run(shared.commands.run("echo again")).stdout, end="")
-        """, "again\n" * 3)
+        """,
+            "again\n" * 3,
+        )
 
     def test_a_subclass_is_created_and_its_kill_is_used(self):
-        self.check("""
+        self.check(
+            """
             class Own(AsyncSandbox):
                 async def kill(self, now=False):
                     print("own kill")
@@ -115,10 +137,13 @@ class Programs(Case):
                 async with await Own.connect("agent", sandbox.session):
                     pass
             asyncio.run(main())
-        """, "own kill\n")
+        """,
+            "own kill\n",
+        )
 
     def test_ctrl_c_just_after_a_callback_leaves_the_loop_running(self):
-        self.check("""
+        self.check(
+            """
             import sys
 
             def interrupt_at(step):
@@ -136,7 +161,9 @@ class Programs(Case):
                     pass
                 sys.setprofile(None)
             say("alive")
-        """, "alive\n")
+        """,
+            "alive\n",
+        )
 
     def test_ctrl_c_kills_the_command(self):
         with start("""

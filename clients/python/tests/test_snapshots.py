@@ -23,14 +23,22 @@ from omnia_sandboxes import (
 from .test_create import END, HANG, HANG_UP, NO_ROUTE, START, UNKNOWN_FIELD, Scripted, Server, events, ok, refusal
 
 ITEM = {
-    "id": "snap-1", "phase": "Ready", "origin": {"sessionID": "source"}, "image": "debian", "bytes": 3 << 20,
+    "id": "snap-1",
+    "phase": "Ready",
+    "origin": {"sessionID": "source"},
+    "image": "debian",
+    "bytes": 3 << 20,
     "createdAt": "2026-01-02T03:00:00.000000Z",
 }
 INFO = {"handle": "a/b", "sessionID": "source", "claimName": "c", "state": "Running", "createdAt": ITEM["createdAt"]}
 CONFIRMED = ok(token="t", settings={"snapshot": "snap-1"})
 DEFAULTS = {
-    "snapshot": ok(**ITEM), "info": ok(**INFO), "acquire": CONFIRMED, "delete-snapshot": ok(deleted=True),
-    "health": (204, b"", {"Omnia-Boot-Id": "first"}), "process.Process": events(START, END),
+    "snapshot": ok(**ITEM),
+    "info": ok(**INFO),
+    "acquire": CONFIRMED,
+    "delete-snapshot": ok(deleted=True),
+    "health": (204, b"", {"Omnia-Boot-Id": "first"}),
+    "process.Process": events(START, END),
 }
 
 
@@ -101,9 +109,12 @@ class Snapshots(Case):
 
         for call, option, values in [
             (self.source.snapshot, "name", ["", "a b", "snap-" + "a" * 20, "-a", "a\n", "a" * 129, 1]),
-            (self.source.snapshot, "keep", ["yes"]), (self.source.snapshot, "on_progress", ["print"]),
-            (self.source.fork, "count", [0, 101, 1.5, "2", True, None]), (self.source.fork, "fail_on_loss", ["yes"]),
-            (self.source.fork, "on_progress", ["print"]), (self.create, "snapshot", ["", "a/b", 1]),
+            (self.source.snapshot, "keep", ["yes"]),
+            (self.source.snapshot, "on_progress", ["print"]),
+            (self.source.fork, "count", [0, 101, 1.5, "2", True, None]),
+            (self.source.fork, "fail_on_loss", ["yes"]),
+            (self.source.fork, "on_progress", ["print"]),
+            (self.create, "snapshot", ["", "a/b", 1]),
             (delete, "snapshot", ["", None]),
         ]:
             for value in values:
@@ -224,7 +235,8 @@ class Forks(Case):
     def test_a_fork_has_the_time_that_its_source_has_left(self):
         times = {"keepUntil": "2026-01-02T03:01:00Z", "endAt": "2026-01-02T04:00:00Z"}
         for info, options, expected in [
-            (times, {}, (60, 3600)), (times, {"keep_for": 0, "end_after": 5}, (0, 5)),
+            (times, {}, (60, 3600)),
+            (times, {"keep_for": 0, "end_after": 5}, (0, 5)),
             ({"keepUntil": "2026-01-02T02:00:00Z"}, {}, (None, None)),
         ]:
             self.script(info=[ok(**INFO, **info)])

@@ -33,7 +33,9 @@ class Case(unittest.TestCase):
 
 class Settings(Case):
     def test_a_sandbox_has_them_and_never_returns_without_them(self):
-        sandbox = self.create(image=IMAGE, cpu=0.5, memory=1024, disk="1.5Gi", network=False, end_after=86400, keep_for=86400)
+        sandbox = self.create(
+            image=IMAGE, cpu=0.5, memory=1024, disk="1.5Gi", network=False, end_after=86400, keep_for=86400
+        )
         info = sandbox.get_info()
         self.assertEqual((info.image, info.cpu, info.memory, info.disk, info.network), (IMAGE, 0.5, 1024, 1536, False))
         self.assertGreaterEqual(info.end_at - info.created_at, timedelta(days=1))
@@ -72,10 +74,19 @@ class Users(Case):
         (local / "file").touch()
         folder, file = "/tmp/private", "/tmp/private/file"
         for method, *args in [
-            ("read", file), ("write", file, ""), ("write", file, io.BytesIO()), ("upload", local, folder),
-            ("upload", local / "file", file), ("download", file, local / "copy"), ("get_info", file),
-            ("make_dir", folder + "/new"), ("rename", file, "/tmp/moved"), ("watch_dir", folder), ("list", folder),
-            ("exists", file), ("remove", file),
+            ("read", file),
+            ("write", file, ""),
+            ("write", file, io.BytesIO()),
+            ("upload", local, folder),
+            ("upload", local / "file", file),
+            ("download", file, local / "copy"),
+            ("get_info", file),
+            ("make_dir", folder + "/new"),
+            ("rename", file, "/tmp/moved"),
+            ("watch_dir", folder),
+            ("list", folder),
+            ("exists", file),
+            ("remove", file),
         ]:
             with self.subTest(method, args=args):
                 self.assertRaises(PermissionError, getattr(files, method), *args, user="ada")
@@ -93,12 +104,21 @@ class Losses(Case):
         sandbox = self.create(fail_on_loss=True)
         run, files = sandbox.commands.run, sandbox.files
         handle = run("sleep 600", background=True)
-        for index, call in enumerate([
-            lambda: run(DIE), handle.wait, lambda: run("touch /tmp/ran"), lambda: run("touch /tmp/ran", timeout=0),
-            lambda: run("cat", stdin=bytes(8 << 20)), lambda: files.write("/tmp/ran", bytes(8 << 20)),
-            lambda: files.exists("/"), lambda: files.read("missing"), sandbox.pty.create, lambda: sandbox.run_code("1"),
-            lambda: sandbox.call("run_command", {"command": "touch /tmp/ran"}),
-        ]):
+        for index, call in enumerate(
+            [
+                lambda: run(DIE),
+                handle.wait,
+                lambda: run("touch /tmp/ran"),
+                lambda: run("touch /tmp/ran", timeout=0),
+                lambda: run("cat", stdin=bytes(8 << 20)),
+                lambda: files.write("/tmp/ran", bytes(8 << 20)),
+                lambda: files.exists("/"),
+                lambda: files.read("missing"),
+                sandbox.pty.create,
+                lambda: sandbox.run_code("1"),
+                lambda: sandbox.call("run_command", {"command": "touch /tmp/ran"}),
+            ]
+        ):
             with self.subTest(index):
                 self.assertRaises(Lost, call)
         self.assertFalse(Sandbox.connect("my-agent", sandbox.session).files.exists("/tmp/ran"))
@@ -151,7 +171,9 @@ class Batches(Case):
         self.limit_to(1)
         self.addCleanup(self.limit_to, 20)
         program = "import omnia_sandboxes as o; o.Sandbox.create('my-agent', timeout=21600, on_progress=print)"
-        with subprocess.Popen([sys.executable, "-uc", program], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as waiting:
+        with subprocess.Popen(
+            [sys.executable, "-uc", program], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL
+        ) as waiting:
             self.assertIn(b"Queued", waiting.stdout.readline())
             self.assertEqual(len(Sandbox.list("my-agent")), 2)
             waiting.send_signal(signal.SIGINT)

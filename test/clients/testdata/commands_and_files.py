@@ -22,7 +22,9 @@ class OneSandbox(unittest.TestCase):
 
     def setUp(self):
         self.local = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.enterContext(patch("omnia_sandboxes._transport.mcp.call", side_effect=AssertionError("this must not use MCP")))
+        self.enterContext(
+            patch("omnia_sandboxes._transport.mcp.call", side_effect=AssertionError("this must not use MCP"))
+        )
 
 
 class Commands(OneSandbox):
@@ -43,7 +45,12 @@ class Commands(OneSandbox):
         self.assertEqual(result.stdout, "1.5 8000 true unset\n")
 
     def test_wrong_arguments_are_a_tool_error(self):
-        for arguments in ({"cmd": ""}, {"cmd": ["missing"]}, {"cmd": "true", "cwd": "missing"}, {"cmd": "true", "timeout": -1}):
+        for arguments in (
+            {"cmd": ""},
+            {"cmd": ["missing"]},
+            {"cmd": "true", "cwd": "missing"},
+            {"cmd": "true", "timeout": -1},
+        ):
             with self.subTest(arguments), self.assertRaises(ToolError) as raised:
                 self.command(**arguments)
             self.assertEqual(raised.exception.reason, "ToolError")
@@ -63,7 +70,9 @@ class Commands(OneSandbox):
             sandbox = AsyncSandbox(self.sandbox)
             begun = asyncio.Semaphore(0)
             before = threading.active_count()
-            calls = [sandbox.commands.run("echo; exec sleep 600", on_stdout=lambda _: begun.release()) for _ in range(100)]
+            calls = [
+                sandbox.commands.run("echo; exec sleep 600", on_stdout=lambda _: begun.release()) for _ in range(100)
+            ]
             running = asyncio.gather(*calls)
             for _ in calls:
                 await asyncio.wait_for(begun.acquire(), 120)
@@ -129,7 +138,9 @@ class Files(OneSandbox):
         self.assertEqual({name: (self.local / "down" / name).stat().st_mtime for name in times}, times)
 
     def test_a_folder_that_cannot_be_read_says_why(self):
-        self.command("mkdir -p partly/a partly/b; head -c 3M /dev/zero >partly/large; touch partly/b/secret; chmod 0 partly/b/secret")
+        self.command(
+            "mkdir -p partly/a partly/b; head -c 3M /dev/zero >partly/large; touch partly/b/secret; chmod 0 partly/b/secret"
+        )
         with self.assertRaisesRegex(ToolError, "secret: permission denied"):
             self.files.download("partly", self.local)
 

@@ -9,7 +9,8 @@ class Gevent(test_programs.Case):
     prelude = GEVENT
 
     def test_django_and_asyncio_see_no_running_event_loop(self):
-        self.check("""
+        self.check(
+            """
             import django
             from django.conf import settings
             from django.db import connection
@@ -24,17 +25,23 @@ class Gevent(test_programs.Case):
             async def main():
                 say("in asyncio")
             asyncio.run(main())
-        """, "after a call\ncallback\nin asyncio\n")
+        """,
+            "after a call\ncallback\nin asyncio\n",
+        )
 
     def test_other_greenlets_run_during_a_call(self):
-        self.check("""
+        self.check(
+            """
             command = f"echo; until [ -e {sandbox.session} ]; do sleep 0.02; done"
             result = sandbox.commands.run(command, on_stdout=lambda _: spawn(sandbox.files.write, sandbox.session, ""))
             print(result.exit_code)
-        """, "0\n")
+        """,
+            "0\n",
+        )
 
     def test_a_timeout_kills_the_command(self):
-        self.check("""
+        self.check(
+            """
             import greenlet
             main = greenlet.getcurrent()
             try:
@@ -42,17 +49,22 @@ class Gevent(test_programs.Case):
                 sandbox.commands.run(command, on_stdout=lambda _: spawn(main.throw, Timeout()))
             except Timeout:
                 print(sandbox.commands.run("while kill -0 $(cat pid); do sleep 0.02; done").timed_out)
-        """, "False\n")
+        """,
+            "False\n",
+        )
 
     def test_a_folder_is_copied_both_ways(self):
-        self.check("""
+        self.check(
+            """
             import tempfile
             sandbox.commands.run("mkdir folder; seq 1000000 >folder/numbers")
             with tempfile.TemporaryDirectory() as local:
                 sandbox.files.download("folder", local)
                 sandbox.files.upload(local, "copy")
             print(sandbox.commands.run("diff -r folder copy").exit_code)
-        """, "0\n")
+        """,
+            "0\n",
+        )
 
     test_in_a_forked_process = test_programs.Programs.test_in_a_forked_process
     test_in_an_exit_handler = test_programs.Programs.test_in_an_exit_handler

@@ -11,9 +11,12 @@ class NestAsyncio(test_programs.Case):
 
 class NestAsyncioAfterTheFirstCall(test_programs.Case):
     def test_uploads_and_background_processes(self):
-        self.check("""
+        self.check(
+            """
             import nest_asyncio
             nest_asyncio.apply()
             sandbox.files.write("large", bytes(3_000_000))
             print(sandbox.commands.run("wc -c <large", background=True).wait(timeout=120).stdout, end="")
-        """, "3000000\n")
+        """,
+            "3000000\n",
+        )

@@ -23,6 +23,7 @@ def without_settings():
 
 def serve_tls(certificate):
     """Returns the port of a TLS server in front of the gateway."""
+
     async def copy(reader, writer):
         while data := await reader.read(1 << 16):
             writer.write(data)
@@ -54,7 +55,11 @@ class Clients(unittest.TestCase):
         with Sandbox.create("my-agent", "two") as own:
             own.files.write("whose", "own")
             with without_settings():
-                for credential in ({"token": OTHER_KEY}, {"token": lambda: OTHER_KEY}, {"token_file": self.folder / "key"}):
+                for credential in (
+                    {"token": OTHER_KEY},
+                    {"token": lambda: OTHER_KEY},
+                    {"token_file": self.folder / "key"},
+                ):
                     client = Client(GATEWAY, namespace=OTHER_NS, **credential)
                     other = Sandbox.create("my-agent", "two", client=client)
                     self.assertFalse(other.files.exists("whose"))
@@ -72,7 +77,9 @@ class Clients(unittest.TestCase):
         with Sandbox.create("my-agent", client=Client(url, ca_file=pem)) as sandbox:
             self.assertEqual(sandbox.commands.run("echo trusted").stdout, "trusted\n")
         self.assert_misconfigured("certificate.*ca_file", lambda: Sandbox.list("my-agent", client=Client(url)))
-        self.assert_misconfigured("reading ca_file", lambda: Sandbox.list("my-agent", client=Client(url, ca_file="missing")))
+        self.assert_misconfigured(
+            "reading ca_file", lambda: Sandbox.list("my-agent", client=Client(url, ca_file="missing"))
+        )
         with patch.dict(os.environ, SSL_CERT_FILE=str(pem)):
             self.assertTrue(Sandbox.list("my-agent", client=Client(url)))
 
@@ -80,7 +87,9 @@ class Clients(unittest.TestCase):
         self.assert_misconfigured("url is", lambda: Client("gateway:8080"))
         self.assert_misconfigured("either token or token_file", lambda: Client(token="a", token_file="b"))
         for option in ("token", "token_file"):
-            self.assert_misconfigured(option, lambda option=option: Sandbox.list("my-agent", client=Client(**{option: "a b"})))
+            self.assert_misconfigured(
+                option, lambda option=option: Sandbox.list("my-agent", client=Client(**{option: "a b"}))
+            )
 
     def test_from_kubeconfig_needs_no_variables(self):
         with without_settings():
@@ -97,7 +106,9 @@ class Clients(unittest.TestCase):
 
     def test_the_plugin_ends_with_its_program(self):
         """It inherits the file, so the pipe ends only when the plugin has."""
-        (self.folder / "kubectl-sandbox").write_text('#!/bin/sh\nPATH=${PATH#*:}; exec kubectl-sandbox "$@" 9>"$0.pipe"')
+        (self.folder / "kubectl-sandbox").write_text(
+            '#!/bin/sh\nPATH=${PATH#*:}; exec kubectl-sandbox "$@" 9>"$0.pipe"'
+        )
         (self.folder / "kubectl-sandbox").chmod(0o755)
         os.mkfifo(self.folder / "kubectl-sandbox.pipe")
         code = "import os, omnia_sandboxes as o; client = o.Client.from_kubeconfig(); os.kill(os.getpid(), 9)"

@@ -30,8 +30,19 @@ def plugin(*args):
 
 
 def client_of(runtime):
-    command = ["kubectl-sandbox", "-n", os.environ["NS"], "key", "create", runtime, "--gateway", os.environ["OMNIA_SANDBOX_GATEWAY"]]
-    return Client(token=re.search(r"e2b_\w+", subprocess.check_output(command, text=True, stderr=subprocess.DEVNULL)).group())
+    command = [
+        "kubectl-sandbox",
+        "-n",
+        os.environ["NS"],
+        "key",
+        "create",
+        runtime,
+        "--gateway",
+        os.environ["OMNIA_SANDBOX_GATEWAY"],
+    ]
+    return Client(
+        token=re.search(r"e2b_\w+", subprocess.check_output(command, text=True, stderr=subprocess.DEVNULL)).group()
+    )
 
 
 class Templates(unittest.TestCase):
@@ -54,7 +65,8 @@ class Templates(unittest.TestCase):
         return result.stdout.strip()
 
     def test_a_template_has_files_user_folder_variables_and_a_start_command(self):
-        folder = self.folder("""
+        folder = self.folder(
+            """
             ARG GREETING=hello
             ARG ONLY_BUILD=yes
             ENV APP=/opt/app PATH=/opt/app/bin:$PATH
@@ -68,7 +80,9 @@ EOF
             USER app
             RUN greet >/tmp/greeted
             CMD echo $(id -un) $PWD >>/opt/starts/log; exec sleep 600
-            """, {"src/main.py": "main", "src/secret.env": "no", "unused": "no", ".dockerignore": "**/*.env"})
+            """,
+            {"src/main.py": "main", "src/secret.env": "no", "unused": "no", ".dockerignore": "**/*.env"},
+        )
         log = []
 
         template = Sandbox.build(RUNTIME, folder, "whole", args={"GREETING": "it's"}, memory="768Mi", on_log=log.append)
@@ -196,7 +210,9 @@ EOF
             self.create(theirs.id, "stranger", client=stranger).files.read("/opt/unique"),
         )
         uploads = json.loads(kubectl("get", "sandboxsnapshots", "-o", "json"))["items"]
-        self.assertIn("stranger", [item["spec"]["agentRuntimeRef"]["name"] for item in uploads if "files" in item["spec"]])
+        self.assertIn(
+            "stranger", [item["spec"]["agentRuntimeRef"]["name"] for item in uploads if "files" in item["spec"]]
+        )
         with self.assertRaises(SnapshotNotFound):
             self.create("private", "stranger", client=stranger)
         with self.assertRaises(Forbidden):
@@ -254,7 +270,9 @@ EOF
 
         def build(name):
             try:
-                outcomes[name] = Sandbox.build(RUNTIME, folder, name, on_log=lambda line: line == "waiting" and waiting.release())
+                outcomes[name] = Sandbox.build(
+                    RUNTIME, folder, name, on_log=lambda line: line == "waiting" and waiting.release()
+                )
             except SandboxError as error:
                 outcomes[name] = error
 

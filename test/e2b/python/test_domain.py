@@ -26,12 +26,15 @@ def test_commands_and_files(sdk, sandbox):
     assert said.split() == ["user", "user", sandbox.sandbox_id]
 
 
-@pytest.mark.parametrize(("language", "define", "use", "fail", "error"), [
-    (None, "x = 6", "print(x * 7)", "1 / 0", "ZeroDivisionError"),
-    ("bash", "x=6", "echo $((x * 7))", "exit 1", "ExitStatus"),
-    ("js", "const x = 6", "console.log(x * 7)", "null.x", "TypeError"),
-    ("ts", "const y: number = 6", "console.log(y! * 7)", "const z: = 1", "SyntaxError"),
-])
+@pytest.mark.parametrize(
+    ("language", "define", "use", "fail", "error"),
+    [
+        (None, "x = 6", "print(x * 7)", "1 / 0", "ZeroDivisionError"),
+        ("bash", "x=6", "echo $((x * 7))", "exit 1", "ExitStatus"),
+        ("js", "const x = 6", "console.log(x * 7)", "null.x", "TypeError"),
+        ("ts", "const y: number = 6", "console.log(y! * 7)", "const z: = 1", "SyntaxError"),
+    ],
+)
 def test_code(sandbox, language, define, use, fail, error):
     assert sandbox.run_code(define, language=language).logs.stderr == []
     assert sandbox.run_code(fail, language=language).error.name == error

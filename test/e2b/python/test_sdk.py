@@ -237,14 +237,20 @@ REFUSED = {
     ),
     "update_network": (lambda sdk, sandbox: sandbox.update_network({"allow_out": ["example.com"]}), "sandbox allow"),
     "set_paused_retention": (lambda sdk, sandbox: sandbox.set_paused_retention(3600), "--session-retention"),
-    "paused_retention": (lambda sdk, _: sdk.Sandbox.create(lifecycle={"paused_retention": 3600}), "--session-retention"),
+    "paused_retention": (
+        lambda sdk, _: sdk.Sandbox.create(lifecycle={"paused_retention": 3600}),
+        "--session-retention",
+    ),
     "cpu_count": (lambda sdk, _: sdk.Sandbox.create(cpu_count=8), "maxCPU"),
     "memory_mb": (lambda sdk, sandbox: sandbox.connect(on_resume={"memory_mb": 8192}), "memoryMB.*cannot be changed"),
     "volume_mounts": (lambda sdk, _: sdk.Sandbox.create(volume_mounts={"/data": "any"}), "workspace"),
     "mcp": (lambda sdk, _: sdk.Sandbox.create("shell", mcp={"any": {}}), "MCP gateway is not supported"),
     "get_mcp_token": (lambda sdk, sandbox: sandbox.get_mcp_token(), "runs everything as user"),
     "template": (lambda sdk, _: sdk.Sandbox.create("unknown"), "unknown"),
-    "build": (lambda sdk, _: sdk.Template.build(e2b.Template().from_image("example.com/image"), "any"), "init --snapshots"),
+    "build": (
+        lambda sdk, _: sdk.Template.build(e2b.Template().from_image("example.com/image"), "any"),
+        "init --snapshots",
+    ),
     "volume": (lambda sdk, _: sdk.Volume.create("any"), "workspace"),
     "secret": (lambda sdk, _: sdk.Secret.create("any", "value"), "Connection"),
 }

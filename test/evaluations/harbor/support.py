@@ -47,7 +47,12 @@ def delete_pod(sandbox: Sandbox) -> None:
 
 
 def write_task(
-    folder: Path, config: str = "", *, image: str | None = IMAGE, solution: str = "", test: str = REWARD,
+    folder: Path,
+    config: str = "",
+    *,
+    image: str | None = IMAGE,
+    solution: str = "",
+    test: str = REWARD,
     environment: Mapping[str, str] | None = None,
 ) -> None:
     """Writes a task. config continues the table [environment], and environment has the files of that folder."""
@@ -71,13 +76,28 @@ class Job:
         self.folder = home / "jobs" / self.name
         self._output = home / f"{self.name}.txt"
         command = [
-            str(Path(sys.executable).with_name("harbor")), "run", "--env", "omnia_sandboxes.harbor:OmniaEnvironment",
-            "--path", str(tasks), "--job-name", self.name, "--n-concurrent", "6", "--yes", *arguments,
+            str(Path(sys.executable).with_name("harbor")),
+            "run",
+            "--env",
+            "omnia_sandboxes.harbor:OmniaEnvironment",
+            "--path",
+            str(tasks),
+            "--job-name",
+            self.name,
+            "--n-concurrent",
+            "6",
+            "--yes",
+            *arguments,
         ]
         environment = {**os.environ, "HOME": str(home), "COLUMNS": "400", **variables}
         with self._output.open("w") as output:
             self.process = subprocess.Popen(
-                command, cwd=home, env=environment, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
+                command,
+                cwd=home,
+                env=environment,
+                stdin=subprocess.DEVNULL,
+                stdout=output,
+                stderr=output,
             )
 
     @property

@@ -30,10 +30,16 @@ def test_the_plugin_names_every_unsupported_task_before_any_trial_runs(start_job
         (tasks / "steps/steps" / step).mkdir(parents=True)
         (tasks / "steps/steps" / step / "instruction.md").write_text("Do nothing.")
     expected = {
-        "database": "does not permit groups", "privileged": "never privileged",
-        "capable": "cap_add is not supported", "malformed": "not valid YAML",
-        "training": "GPUs", "listed": "allows example.com", "switching": "allows late.example.com", "range": "CIDR",
-        "staged": "build.ssh is not supported", "windows": "the operating system windows",
+        "database": "does not permit groups",
+        "privileged": "never privileged",
+        "capable": "cap_add is not supported",
+        "malformed": "not valid YAML",
+        "training": "GPUs",
+        "listed": "allows example.com",
+        "switching": "allows late.example.com",
+        "range": "CIDR",
+        "staged": "build.ssh is not supported",
+        "windows": "the operating system windows",
     }
 
     job = start_job(tasks, *PLUGIN)
@@ -58,10 +64,13 @@ def test_without_the_plugin_an_unsupported_task_stops_the_job_and_gets_no_score(
     assert not list(job.folder.glob("*/result.json"))
 
 
-@pytest.mark.parametrize(("variables", "words"), [
-    ({"OMNIA_SANDBOX_RUNTIME": ""}, "set OMNIA_SANDBOX_RUNTIME"),
-    ({"OMNIA_SANDBOX_TOKEN": "wrong"}, "token"),
-])
+@pytest.mark.parametrize(
+    ("variables", "words"),
+    [
+        ({"OMNIA_SANDBOX_RUNTIME": ""}, "set OMNIA_SANDBOX_RUNTIME"),
+        ({"OMNIA_SANDBOX_TOKEN": "wrong"}, "token"),
+    ],
+)
 def test_a_wrong_setup_starts_no_job(start_job, tasks, variables, words):
     write_task(tasks / "supported")
 
@@ -72,15 +81,18 @@ def test_a_wrong_setup_starts_no_job(start_job, tasks, variables, words):
     assert not job.folder.exists()
 
 
-@pytest.mark.parametrize(("dockerfile", "expected"), [
-    ("FROM a\nUSER app\nuser 1000:1000\n# USER other", Image("1000:1000")),
-    ("FROM a AS build\nUSER app\nFROM b", Image()),
-    ("FROM --platform=linux/amd64 a AS base\nUSER app\nFROM base", Image("app")),
-    ("FROM a\nRUN echo \\\n# a comment\n  USER app", Image()),
-    ("FROM a\nUSER app\nRUN python3 <<'END'\nfrom os import path\nEND\n", Image("app")),
-    ('FROM a\r\nENTRYPOINT ["/start", \\\r\n "now"]\r\n', Image(None, ("/start", "now"))),
-    ("FROM a\nENTRYPOINT start now", Image(None, ("/bin/sh", "-c", "start now"))),
-])
+@pytest.mark.parametrize(
+    ("dockerfile", "expected"),
+    [
+        ("FROM a\nUSER app\nuser 1000:1000\n# USER other", Image("1000:1000")),
+        ("FROM a AS build\nUSER app\nFROM b", Image()),
+        ("FROM --platform=linux/amd64 a AS base\nUSER app\nFROM base", Image("app")),
+        ("FROM a\nRUN echo \\\n# a comment\n  USER app", Image()),
+        ("FROM a\nUSER app\nRUN python3 <<'END'\nfrom os import path\nEND\n", Image("app")),
+        ('FROM a\r\nENTRYPOINT ["/start", \\\r\n "now"]\r\n', Image(None, ("/start", "now"))),
+        ("FROM a\nENTRYPOINT start now", Image(None, ("/bin/sh", "-c", "start now"))),
+    ],
+)
 def test_user_and_entrypoint_are_those_of_the_last_stage(tmp_path, dockerfile, expected):
     (tmp_path / "Dockerfile").write_text(dockerfile)
     assert image_defaults(tmp_path) == expected

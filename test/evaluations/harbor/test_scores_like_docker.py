@@ -40,8 +40,10 @@ def test_correct_solutions_score_1(start_job, tasks):
     write_built(tasks / "copied", copying, test=f"[ -x /tool ] && {REWARD}")
     seen = '"$(</word) $(</started) $OTHER $PWD $(ulimit -n)" == "built task compose /srv 999"'
     write_built(
-        tasks / "composed", f"FROM {APP} AS wanted\nARG WORD\nRUN echo $WORD >/word\nFROM scratch",
-        'memory_mb = 300\nenv = {LEVEL = "task"}', f"getent hosts shop && [[ {seen} ]] && {REWARD}",
+        tasks / "composed",
+        f"FROM {APP} AS wanted\nARG WORD\nRUN echo $WORD >/word\nFROM scratch",
+        'memory_mb = 300\nenv = {LEVEL = "task"}',
+        f"getent hosts shop && [[ {seen} ]] && {REWARD}",
         **{"docker-compose.yaml": COMPOSE},
     )
 

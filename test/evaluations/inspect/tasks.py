@@ -41,7 +41,10 @@ def answer_file() -> Scorer:
 
 @task
 def sums(
-    count: int, held_in_command: Sequence[str] = (), held_between_calls: int | None = None, compose: str | None = None,
+    count: int,
+    held_in_command: Sequence[str] = (),
+    held_between_calls: int | None = None,
+    compose: str | None = None,
 ) -> Task:
     """Sample n must answer 3n, from files of two earlier calls.
 

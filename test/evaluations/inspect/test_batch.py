@@ -50,9 +50,18 @@ def test_faults_are_retried_and_never_scored(inspect) -> None:
     assert len(replicas()) == 2
     held = ",".join(map(str, [*STREAMING, DELETED_IN_COMMAND]))
     process = inspect(
-        "eval", f"{TASKS}@sums", "--sandbox=omnia", f"--max-samples={AT_ONCE}", f"--max-connections={AT_ONCE}",
-        "--retry-on-error=3", "-T", f"count={SAMPLES}", "-T", f"held_in_command={held}",
-        "-T", f"held_between_calls={DELETED_BETWEEN_CALLS}",
+        "eval",
+        f"{TASKS}@sums",
+        "--sandbox=omnia",
+        f"--max-samples={AT_ONCE}",
+        f"--max-connections={AT_ONCE}",
+        "--retry-on-error=3",
+        "-T",
+        f"count={SAMPLES}",
+        "-T",
+        f"held_in_command={held}",
+        "-T",
+        f"held_between_calls={DELETED_BETWEEN_CALLS}",
     )
     busy = {n: busy_sandbox(str(n)) for n in [*STREAMING, DELETED_IN_COMMAND, DELETED_BETWEEN_CALLS]}
     states = [info.state for info in sandboxes()]

@@ -44,11 +44,22 @@ def archive(mode):
 def context(tmp_path):
     folder = tmp_path / "context"
     for name, content in {
-        "a.txt": b"a", "b.txt": b"b", "two words é.txt": b"c", "setuid": b"s", "tree/run": b"run", "tree/.hidden": b"",
-        "tree/sub/file": b"file", "tree/sub/debug.log": b"", "kept.log": b"", ".dockerignore": b"**/*.log\n!kept.log",
-        "plain.tar": archive("w"), "archive.bin": archive("w:gz"), "nested/inner.tar": archive("w"),
+        "a.txt": b"a",
+        "b.txt": b"b",
+        "two words é.txt": b"c",
+        "setuid": b"s",
+        "tree/run": b"run",
+        "tree/.hidden": b"",
+        "tree/sub/file": b"file",
+        "tree/sub/debug.log": b"",
+        "kept.log": b"",
+        ".dockerignore": b"**/*.log\n!kept.log",
+        "plain.tar": archive("w"),
+        "archive.bin": archive("w:gz"),
+        "nested/inner.tar": archive("w"),
         **{f"packed.tar.{kind}": archive(f"w:{kind}") for kind in ("gz", "bz2", "xz")},
-        "text.gz": gzip.compress(b"text" * 999), "not-an-archive.tar": b"text",
+        "text.gz": gzip.compress(b"text" * 999),
+        "not-an-archive.tar": b"text",
     }.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_bytes(content)
@@ -63,7 +74,9 @@ def context(tmp_path):
 def buildah(tmp_path_factory):
     folder = tmp_path_factory.mktemp("buildah")
     variables = {
-        "PATH": os.environ["PATH"], "BUILDAH_ISOLATION": "chroot", "BUILDAH_FORMAT": "docker",
+        "PATH": os.environ["PATH"],
+        "BUILDAH_ISOLATION": "chroot",
+        "BUILDAH_FORMAT": "docker",
         "REGISTRY_AUTH_FILE": os.environ["DOCKER_CONFIG"] + "/config.json",
         "SSL_CERT_FILE": os.environ["REQUESTS_CA_BUNDLE"],
     }

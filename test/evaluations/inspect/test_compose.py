@@ -31,7 +31,8 @@ def test_a_whole_file(monkeypatch: pytest.MonkeyPatch) -> None:
     Path(".env").write_text("REGISTRY=registry.example.com\nPASSED=from the file\n")
     Path("Dockerfile").touch()
     Path("app.env").write_text("A=overridden\nB='two words'\n")
-    assert resolve("""
+    assert resolve(
+        """
         x-common: &common
           init: true
           user: 1000:1000
@@ -52,116 +53,149 @@ def test_a_whole_file(monkeypatch: pytest.MonkeyPatch) -> None:
             storage_opt: {size: 10G}
             privileged: false
             cap_add: []
-    """, **{"image tag": 7}) == Container(
-        name="main", image="registry.example.com/app:7", architecture="x86_64", user="1000:1000", working_dir="/app",
+    """,
+        **{"image tag": 7},
+    ) == Container(
+        name="main",
+        image="registry.example.com/app:7",
+        architecture="x86_64",
+        user="1000:1000",
+        working_dir="/app",
         env=(("A", "3.10"), ("B", "two words"), ("FLAG", "no"), ("PASSED", "from the shell"), ("PRICE", "$5")),
-        entrypoint=("env",), cmd=("server", "--name", "a b"), cpu=0.5, memory="1536Mi", disk="10240Mi", network=True,
+        entrypoint=("env",),
+        cmd=("server", "--name", "a b"),
+        cpu=0.5,
+        memory="1536Mi",
+        disk="10240Mi",
+        network=True,
         health=Health(("CMD-SHELL", "curl localhost"), interval=1, timeout=0.5, start_period=60, retries=4),
-        build=Recipe(Path.cwd()), stdin_open=True,
+        build=Recipe(Path.cwd()),
+        stdin_open=True,
     )
 
 
-@pytest.mark.parametrize(("text", "field", "expected"), [
-    (service("network_mode: none"), "network", False),
-    (service("network_mode: bridge"), "network", True),
-    (service("networks: [a]", "networks: {a: {internal: true}}"), "network", False),
-    (service("", "networks: {default: {internal: true}}"), "network", False),
-    (service("networks: {a: , b: }", "networks: {a: {internal: true}, b: }"), "network", True),
-    (service("networks: {a: {aliases: [web]}}"), "hosts", (("web", "127.0.0.1"),)),
-    (service("", "  db: {image: db, x-default: true}"), "name", "db"),
-    (service("cpus: 2"), "cpu", 2),
-    (service("cpus: 0"), "cpu", None),
-    (service("mem_limit: 2g, memswap_limit: 2g"), "memory", "2048Mi"),
-    (service("mem_limit: 100000000"), "memory", "100000000"),
-    (service("environment: [A=b=c, EMPTY=]"), "env", (("A", "b=c"), ("EMPTY", ""))),
-    (service("command: tail -f /dev/null, restart: always"), "command", ()),
-    (service("entrypoint: [/bin/sleep], command: [infinity]"), "command", ()),
-    (service("command: [bash, -c, sleep infinity]"), "command", ()),
-    (service("command: /bin/bash, tty: true, stdin_open: true"), "command", ()),
-    (service("command: sh -c 'nginx; sleep infinity'"), "command", ("sh", "-c", "nginx; sleep infinity")),
-    (service("healthcheck: {test: [CMD, 'true']}"), "health", Health(("CMD", "true"))),
-    (service("healthcheck: {test: [NONE]}"), "health", Health(("NONE",))),
-    (service("healthcheck: {disable: true}"), "health", Health(("NONE",))),
-])
+@pytest.mark.parametrize(
+    ("text", "field", "expected"),
+    [
+        (service("network_mode: none"), "network", False),
+        (service("network_mode: bridge"), "network", True),
+        (service("networks: [a]", "networks: {a: {internal: true}}"), "network", False),
+        (service("", "networks: {default: {internal: true}}"), "network", False),
+        (service("networks: {a: , b: }", "networks: {a: {internal: true}, b: }"), "network", True),
+        (service("networks: {a: {aliases: [web]}}"), "hosts", (("web", "127.0.0.1"),)),
+        (service("", "  db: {image: db, x-default: true}"), "name", "db"),
+        (service("cpus: 2"), "cpu", 2),
+        (service("cpus: 0"), "cpu", None),
+        (service("mem_limit: 2g, memswap_limit: 2g"), "memory", "2048Mi"),
+        (service("mem_limit: 100000000"), "memory", "100000000"),
+        (service("environment: [A=b=c, EMPTY=]"), "env", (("A", "b=c"), ("EMPTY", ""))),
+        (service("command: tail -f /dev/null, restart: always"), "command", ()),
+        (service("entrypoint: [/bin/sleep], command: [infinity]"), "command", ()),
+        (service("command: [bash, -c, sleep infinity]"), "command", ()),
+        (service("command: /bin/bash, tty: true, stdin_open: true"), "command", ()),
+        (service("command: sh -c 'nginx; sleep infinity'"), "command", ("sh", "-c", "nginx; sleep infinity")),
+        (service("healthcheck: {test: [CMD, 'true']}"), "health", Health(("CMD", "true"))),
+        (service("healthcheck: {test: [NONE]}"), "health", Health(("NONE",))),
+        (service("healthcheck: {disable: true}"), "health", Health(("NONE",))),
+    ],
+)
 def test_a_key(text: str, field: str, expected: object) -> None:
     assert getattr(resolve(text), field) == expected
 
 
-@pytest.mark.parametrize(("text", "expected"), [
-    ("$SET ${SET}x $UNSET.", "a ax ."),
-    ("${EMPTY:-d} ${EMPTY-d} ${UNSET-d} ${SET:-d}", "d  d a"),
-    ("${EMPTY:+d} ${EMPTY+d} ${UNSET+d} ${SET:+d}", " d  d"),
-    ("${UNSET:-${EMPTY:-${SET}}}!", "a!"),
-    ("$$SET $${SET} $ $1 ${EMPTY?}", "$SET ${SET} $ $1 "),
-    ("$DOLLAR", "$SET"),
-])
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("$SET ${SET}x $UNSET.", "a ax ."),
+        ("${EMPTY:-d} ${EMPTY-d} ${UNSET-d} ${SET:-d}", "d  d a"),
+        ("${EMPTY:+d} ${EMPTY+d} ${UNSET+d} ${SET:+d}", " d  d"),
+        ("${UNSET:-${EMPTY:-${SET}}}!", "a!"),
+        ("$$SET $${SET} $ $1 ${EMPTY?}", "$SET ${SET} $ $1 "),
+        ("$DOLLAR", "$SET"),
+    ],
+)
 def test_variables(text: str, expected: str) -> None:
     assert substitute(text, {"SET": "a", "EMPTY": "", "DOLLAR": "$SET"}) == expected
 
 
-@pytest.mark.parametrize(("text", "named"), [
-    (service("volumes: ['v:/a']", "  db: {image: db, volumes: ['v:/b']}"), "volume v is shared by default:/a, db:/b"),
-    (service("", "  db: {image: db, privileged: true}"), "service db: privileged is not supported"),
-    (service("depends_on: [db]", "  db: {image: db, depends_on: [default]}"), "depends_on has a cycle"),
-    (service("depends_on: [db]"), "depends on db, which is not defined"),
-    (service("depends_on: {db: {condition: ready}}"), "depends_on.db.condition is 'ready'"),
-    (service("", "".join(f"  s{n}: {{image: a}}\n" for n in range(16))), "17 services"),
-    ("services: {a: {image: a}, b: {image: b}}", "no service named default"),
-    (service("volumes: ['.:/app']"), "the writable mount of . is not supported"),
-    (service("volumes: ['/etc:/app:ro']"), "the mount of /etc is not supported"),
-    (service("volumes: ['./absent:/app:ro']"), "needs a file or a folder"),
-    (service("volumes: ['.:/a/..:ro']"), "give an absolute path below /"),
-    (service("volumes: [{type: tmpfs, target: /a}]"), "tmpfs is not supported"),
-    (service("volumes: ['v:/a:nocopy']"), "nocopy is not supported"),
-    (service("volumes: ['v:/a']", "volumes: {v: {external: true}}"), "volume v is external"),
-    (service("", "include: [compose.yaml]"), "includes itself"),
-    (service("gpus: all"), "gpus is not supported (a sandbox has no GPUs)"),
-    (service("runtime: nvidia"), "runtime is not supported"),
-    (service("deploy: {resources: {reservations: {devices: [{capabilities: [gpu]}]}}}"), "devices is not supported"),
-    (service("privileged: true, volumes_from: [a]"), "(a sandbox is never privileged); volumes_from is not"),
-    ("services: {default: {build: .}}", "Dockerfile does not exist"),
-    ("services: {default: {build: {ssh: [default]}}}", "build.ssh is not supported"),
-    ("services: {default: {init: true}}", "image is missing"),
-    (service("cap_drop: [ALL]"), "cap_drop is not supported"),
-    (service("read_only: true"), "read_only is not supported"),
-    (service("key_of_the_future: 1"), "key_of_the_future is not supported"),
-    (service("deploy: {replicas: 2}"), "deploy.replicas is not supported"),
-    (service("deploy: {resources: {limits: {pids: 9}}}"), "deploy.resources.limits.pids is not supported"),
-    (service("command: server, restart: often"), "restart is 'often'"),
-    (service("extra_hosts: [shop]"), "extra_hosts or hostname has 'shop'"),
-    (service("ulimits: {nofile: many}"), "ulimits.nofile is 'many'"),
-    (service("ulimits: {nice: 1}"), "ulimits.nice is not supported"),
-    (service("environment: {A: [1]}"), "environment has a list"),
-    (service("network_mode: host"), "network_mode host is not supported"),
-    (service("networks: {a: {ipv4_address: 10.0.0.2}}"), "networks.a.ipv4_address is not supported"),
-    (service("networks: [a]", "networks: {a: {external: true}}"), "external network a"),
-    (service("platform: windows/amd64"), "platform windows/amd64"),
-    (service("", "include: [other.yaml]"), "other.yaml does not exist"),
-    (service("mem_limit: much"), "the memory limit is 'much'"),
-    (service("cpus: -1"), "cpus is '-1'"),
-    (service("working_dir: app"), "working_dir"),
-    (service("env_file: absent.env"), "absent.env does not exist"),
-    (service("command: \"echo 'a\""), "command cannot be split"),
-    (service("healthcheck: {test: [curl]}"), "healthcheck.test"),
-    (service("healthcheck: {test: ls, interval: soon}"), "healthcheck.interval is 'soon'"),
-    (service("user: '${UNSET_USER:?name one}'"), "UNSET_USER is required: name one"),
-    (service("user: '${UNSET_USER'"), "lacks a closing brace"),
-    (service("deploy: large"), "deploy is not a mapping"),
-    ("services: [", "not valid YAML"),
-    ("- a list", "the document is not a mapping"),
-    ("", "no services"),
-])
+@pytest.mark.parametrize(
+    ("text", "named"),
+    [
+        (
+            service("volumes: ['v:/a']", "  db: {image: db, volumes: ['v:/b']}"),
+            "volume v is shared by default:/a, db:/b",
+        ),
+        (service("", "  db: {image: db, privileged: true}"), "service db: privileged is not supported"),
+        (service("depends_on: [db]", "  db: {image: db, depends_on: [default]}"), "depends_on has a cycle"),
+        (service("depends_on: [db]"), "depends on db, which is not defined"),
+        (service("depends_on: {db: {condition: ready}}"), "depends_on.db.condition is 'ready'"),
+        (service("", "".join(f"  s{n}: {{image: a}}\n" for n in range(16))), "17 services"),
+        ("services: {a: {image: a}, b: {image: b}}", "no service named default"),
+        (service("volumes: ['.:/app']"), "the writable mount of . is not supported"),
+        (service("volumes: ['/etc:/app:ro']"), "the mount of /etc is not supported"),
+        (service("volumes: ['./absent:/app:ro']"), "needs a file or a folder"),
+        (service("volumes: ['.:/a/..:ro']"), "give an absolute path below /"),
+        (service("volumes: [{type: tmpfs, target: /a}]"), "tmpfs is not supported"),
+        (service("volumes: ['v:/a:nocopy']"), "nocopy is not supported"),
+        (service("volumes: ['v:/a']", "volumes: {v: {external: true}}"), "volume v is external"),
+        (service("", "include: [compose.yaml]"), "includes itself"),
+        (service("gpus: all"), "gpus is not supported (a sandbox has no GPUs)"),
+        (service("runtime: nvidia"), "runtime is not supported"),
+        (
+            service("deploy: {resources: {reservations: {devices: [{capabilities: [gpu]}]}}}"),
+            "devices is not supported",
+        ),
+        (service("privileged: true, volumes_from: [a]"), "(a sandbox is never privileged); volumes_from is not"),
+        ("services: {default: {build: .}}", "Dockerfile does not exist"),
+        ("services: {default: {build: {ssh: [default]}}}", "build.ssh is not supported"),
+        ("services: {default: {init: true}}", "image is missing"),
+        (service("cap_drop: [ALL]"), "cap_drop is not supported"),
+        (service("read_only: true"), "read_only is not supported"),
+        (service("key_of_the_future: 1"), "key_of_the_future is not supported"),
+        (service("deploy: {replicas: 2}"), "deploy.replicas is not supported"),
+        (service("deploy: {resources: {limits: {pids: 9}}}"), "deploy.resources.limits.pids is not supported"),
+        (service("command: server, restart: often"), "restart is 'often'"),
+        (service("extra_hosts: [shop]"), "extra_hosts or hostname has 'shop'"),
+        (service("ulimits: {nofile: many}"), "ulimits.nofile is 'many'"),
+        (service("ulimits: {nice: 1}"), "ulimits.nice is not supported"),
+        (service("environment: {A: [1]}"), "environment has a list"),
+        (service("network_mode: host"), "network_mode host is not supported"),
+        (service("networks: {a: {ipv4_address: 10.0.0.2}}"), "networks.a.ipv4_address is not supported"),
+        (service("networks: [a]", "networks: {a: {external: true}}"), "external network a"),
+        (service("platform: windows/amd64"), "platform windows/amd64"),
+        (service("", "include: [other.yaml]"), "other.yaml does not exist"),
+        (service("mem_limit: much"), "the memory limit is 'much'"),
+        (service("cpus: -1"), "cpus is '-1'"),
+        (service("working_dir: app"), "working_dir"),
+        (service("env_file: absent.env"), "absent.env does not exist"),
+        (service('command: "echo \'a"'), "command cannot be split"),
+        (service("healthcheck: {test: [curl]}"), "healthcheck.test"),
+        (service("healthcheck: {test: ls, interval: soon}"), "healthcheck.interval is 'soon'"),
+        (service("user: '${UNSET_USER:?name one}'"), "UNSET_USER is required: name one"),
+        (service("user: '${UNSET_USER'"), "lacks a closing brace"),
+        (service("deploy: large"), "deploy is not a mapping"),
+        ("services: [", "not valid YAML"),
+        ("- a list", "the document is not a mapping"),
+        ("", "no services"),
+    ],
+)
 def test_a_refusal_names_its_cause(text: str, named: str) -> None:
     with pytest.raises(PrerequisiteError, match="cannot run compose.yaml: (?s:.*)" + re.escape(named)):
         resolve(text)
 
 
-@pytest.mark.parametrize(("keys", "names"), [
-    ("mem_limit: 1g, memswap_limit: 1024m, extra_hosts: ['a:127.0.0.1'], runtime: runc", []),
-    ("mem_limit: 1g, memswap_limit: 2g", ["memswap_limit"]),
-    ("ports: ['80'], cpuset: '0', memswap_limit: -1, hostname: a", ["ports", "cpuset", "memswap_limit", "hostname"]),
-    ("extra_hosts: ['a:host-gateway', 'b:10.0.0.1']", ["host-gateway", "extra_hosts"]),
-])
+@pytest.mark.parametrize(
+    ("keys", "names"),
+    [
+        ("mem_limit: 1g, memswap_limit: 1024m, extra_hosts: ['a:127.0.0.1'], runtime: runc", []),
+        ("mem_limit: 1g, memswap_limit: 2g", ["memswap_limit"]),
+        (
+            "ports: ['80'], cpuset: '0', memswap_limit: -1, hostname: a",
+            ["ports", "cpuset", "memswap_limit", "hostname"],
+        ),
+        ("extra_hosts: ['a:host-gateway', 'b:10.0.0.1']", ["host-gateway", "extra_hosts"]),
+    ],
+)
 def test_a_key_that_is_not_honoured_is_a_named_difference(keys: str, names: list[str]) -> None:
     assert [each.name for each in resolve(service(keys)).differences] == names
 
@@ -181,10 +215,13 @@ def test_a_configuration_survives_the_log() -> None:
     assert {SandboxEnvironmentSpec.model_validate_json(spec.model_dump_json())} == {spec}
 
 
-@pytest.mark.parametrize(("files", "named"), [
-    ({"compose.yaml": service("volumes: ['v:/a']", "  db: {image: db, volumes: ['v:/a']}")}, "volume v is shared"),
-    ({"compose.yaml": service("privileged: '${SAMPLE_METADATA_PRIVILEGED}'")}, "privileged is not supported"),
-])
+@pytest.mark.parametrize(
+    ("files", "named"),
+    [
+        ({"compose.yaml": service("volumes: ['v:/a']", "  db: {image: db, volumes: ['v:/a']}")}, "volume v is shared"),
+        ({"compose.yaml": service("privileged: '${SAMPLE_METADATA_PRIVILEGED}'")}, "privileged is not supported"),
+    ],
+)
 def test_an_evaluation_is_refused_before_any_sample_runs(files: dict[str, str], named: str) -> None:
     """The task is written for Docker, and Inspect finds its files. Only the last sample asks for privileges."""
     solved = []

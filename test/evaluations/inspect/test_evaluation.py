@@ -24,7 +24,10 @@ from tasks import answer_file
 
 
 def evaluate(
-    act: Callable[[], Awaitable[object]], sample: Sample | None = None, scorer: Scorer | None = None, **options: Any,
+    act: Callable[[], Awaitable[object]],
+    sample: Sample | None = None,
+    scorer: Scorer | None = None,
+    **options: Any,
 ) -> EvalLog:
     """Runs one sample, which by default is right if the file answer holds 42."""
 
@@ -119,11 +122,14 @@ def test_a_missing_image_is_an_error_and_not_a_score() -> None:
     wait_until_nothing_is_left()
 
 
-@pytest.mark.parametrize(("variable", "value", "named"), [
-    ("OMNIA_SANDBOX_RUNTIME", "", "set OMNIA_SANDBOX_RUNTIME"),
-    ("OMNIA_SANDBOX_RUNTIME", "absent", "absent"),
-    ("OMNIA_SANDBOX_LEASE_SECONDS", "soon", "OMNIA_SANDBOX_LEASE_SECONDS is 'soon'"),
-])
+@pytest.mark.parametrize(
+    ("variable", "value", "named"),
+    [
+        ("OMNIA_SANDBOX_RUNTIME", "", "set OMNIA_SANDBOX_RUNTIME"),
+        ("OMNIA_SANDBOX_RUNTIME", "absent", "absent"),
+        ("OMNIA_SANDBOX_LEASE_SECONDS", "soon", "OMNIA_SANDBOX_LEASE_SECONDS is 'soon'"),
+    ],
+)
 def test_a_wrong_setting_is_refused(monkeypatch: pytest.MonkeyPatch, variable: str, value: str, named: str) -> None:
     monkeypatch.setenv(variable, value)
     log = evaluate(answer)

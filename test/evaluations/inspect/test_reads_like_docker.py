@@ -85,15 +85,24 @@ def our_service(container):
     container = compose.with_values_of_compose(container)
     build = container.build
     return {
-        "name": container.name, "image": container.image, "user": container.user, "working_dir": container.working_dir,
+        "name": container.name,
+        "image": container.image,
+        "user": container.user,
+        "working_dir": container.working_dir,
         "networks": {network: set(names) for network, names in container.networks},
-        "depends_on": dict(container.depends_on), "volumes": dict(container.volumes),
+        "depends_on": dict(container.depends_on),
+        "volumes": dict(container.volumes),
         "entrypoint": None if container.entrypoint is None else list(container.entrypoint),
         "command": None if container.cmd is None else list(container.cmd),
         "build": build and (str(build.folder), build.dockerfile, dict(build.args), build.target),
-        "cpu": container.cpu or 0, "memory": amount(container.memory) or 0, "shm": amount(container.shared_memory) or 0,
-        "network": container.network, "env": dict(container.env), "hosts": sorted(container.hosts),
-        "ulimits": {name: (soft, hard) for name, soft, hard in container.ulimits}, "restart": container.restart,
+        "cpu": container.cpu or 0,
+        "memory": amount(container.memory) or 0,
+        "shm": amount(container.shared_memory) or 0,
+        "network": container.network,
+        "env": dict(container.env),
+        "hosts": sorted(container.hosts),
+        "ulimits": {name: (soft, hard) for name, soft, hard in container.ulimits},
+        "restart": container.restart,
         "health": list(container.health.test),
     }
 

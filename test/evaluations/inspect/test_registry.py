@@ -63,7 +63,8 @@ def registry(tmp_path, monkeypatch):
     subprocess.run(
         "openssl req -x509 -newkey ed25519 -nodes -keyout key -out cert -subj /CN=a "
         "-addext subjectAltName=IP:127.0.0.1",
-        shell=True, check=True,
+        shell=True,
+        check=True,
     )
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain("cert", "key")
@@ -74,8 +75,11 @@ def registry(tmp_path, monkeypatch):
         server.socket = tls.wrap_socket(server.socket, server_side=True)
         server.content, server.methods = {}, []
         for name, value in {
-            "OMNIA_SANDBOX_REGISTRY_MIRRORS": f"docker.io=127.0.0.1:{server.server_port}/hub", "no_proxy": "*",
-            "DOCKER_CONFIG": tmp_path, "XDG_CACHE_HOME": tmp_path, "REQUESTS_CA_BUNDLE": tmp_path / "cert",
+            "OMNIA_SANDBOX_REGISTRY_MIRRORS": f"docker.io=127.0.0.1:{server.server_port}/hub",
+            "no_proxy": "*",
+            "DOCKER_CONFIG": tmp_path,
+            "XDG_CACHE_HOME": tmp_path,
+            "REQUESTS_CA_BUNDLE": tmp_path / "cert",
             "PATH": f"{tmp_path}:{os.environ['PATH']}",
         }.items():
             monkeypatch.setenv(name, str(value))

@@ -24,8 +24,15 @@ def test_scores_on_a_full_node(inspect, monkeypatch, reuse: bool) -> None:
 
     began = time.monotonic()
     process = inspect(
-        "eval", f"{TASKS}@sums", "--sandbox=omnia", f"--max-samples={AT_ONCE}", f"--max-connections={AT_ONCE}",
-        "-T", f"count={SAMPLES}", "-T", f"compose={compose}",
+        "eval",
+        f"{TASKS}@sums",
+        "--sandbox=omnia",
+        f"--max-samples={AT_ONCE}",
+        f"--max-connections={AT_ONCE}",
+        "-T",
+        f"count={SAMPLES}",
+        "-T",
+        f"compose={compose}",
     )
     assert process.wait(1500) == 0
     print(f"{SAMPLES} samples took {time.monotonic() - began:.0f} s with reuse={reuse}")

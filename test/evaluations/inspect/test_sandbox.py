@@ -49,13 +49,17 @@ async def test_a_kill_at_a_memory_limit_that_the_task_did_not_name_is_a_fault() 
             await environment.exec(EXHAUST_MEMORY)
 
 
-@pytest.mark.parametrize(("config", "named"), [
-    (OmniaConfig(command=("sh", "-c", "echo no database; exit 3")), "exited with 3: no database"),
-    (OmniaConfig(healthcheck=Healthcheck(command=("false",), deadline=1)), "healthcheck has not passed"),
-    (OmniaConfig(architecture="riscv64"), f"needs riscv64, but its sandbox runs on {platform.machine()}"),
-    (OmniaConfig(user="nobody-has-this-name"), "nobody-has-this-name"),
-    (OmniaConfig(image="registry.example.com/app"), "registry.example.com/app"),
-], ids=["command", "healthcheck", "architecture", "user", "image"])
+@pytest.mark.parametrize(
+    ("config", "named"),
+    [
+        (OmniaConfig(command=("sh", "-c", "echo no database; exit 3")), "exited with 3: no database"),
+        (OmniaConfig(healthcheck=Healthcheck(command=("false",), deadline=1)), "healthcheck has not passed"),
+        (OmniaConfig(architecture="riscv64"), f"needs riscv64, but its sandbox runs on {platform.machine()}"),
+        (OmniaConfig(user="nobody-has-this-name"), "nobody-has-this-name"),
+        (OmniaConfig(image="registry.example.com/app"), "registry.example.com/app"),
+    ],
+    ids=["command", "healthcheck", "architecture", "user", "image"],
+)
 async def test_a_sandbox_that_is_not_as_asked_is_not_used(config: OmniaConfig, named: str) -> None:
     with pytest.raises((SandboxError, SandboxUserUnsupportedError), match=named):
         async with started(config, __sample_id__="unused"):

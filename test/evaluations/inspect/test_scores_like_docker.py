@@ -104,12 +104,15 @@ def test_an_images_own_settings_apply(use, runtime, strict):
     assert score(evaluate(WHO, "www-data / www-data sleep 600")) == 1
 
 
-@pytest.mark.parametrize(("dockerfile", "expected"), [
-    ("", "www-data / www-data sleep 600"),
-    ('USER root\nCMD ["sleep", "500"]', "root / root sleep 500"),
-    ('ENTRYPOINT ["sh", "-c", "sleep 2; echo own $0 >/tmp/entered"]', "www-data / own sh"),
-    ("ENTRYPOINT sleep 2; touch up\nHEALTHCHECK --retries=9 CMD rm up && echo up >entered", "www-data / up"),
-])
+@pytest.mark.parametrize(
+    ("dockerfile", "expected"),
+    [
+        ("", "www-data / www-data sleep 600"),
+        ('USER root\nCMD ["sleep", "500"]', "root / root sleep 500"),
+        ('ENTRYPOINT ["sh", "-c", "sleep 2; echo own $0 >/tmp/entered"]', "www-data / own sh"),
+        ("ENTRYPOINT sleep 2; touch up\nHEALTHCHECK --retries=9 CMD rm up && echo up >entered", "www-data / up"),
+    ],
+)
 def test_a_dockerfile_inherits_them_and_is_built_despite_an_image(dockerfile, expected):
     Path("Dockerfile").write_text(f"FROM {IMAGES}/small-service\n{dockerfile}")
     compose("only-a-name", "build: .")
@@ -150,12 +153,15 @@ def test_files_of_unmapped_owners_are_an_error_until_that_is_accepted(use):
     assert "'/data'" in differences(log)["unmapped-owners"]
 
 
-@pytest.mark.parametrize(("dockerfile", "words"), [
-    ("FROM registry.example.com/forbidden", "allowedSettings.images"),
-    (f"FROM {IMAGES}/small\nCOPY --from=registry.example.com/forbidden /a /a", "allowedSettings.images"),
-    (f"FROM {IMAGES}/small\nRUN --mount=type=ssh true", "line 2"),
-    (f"FROM {IMAGES}/small\nRUN true", "network: Docker would build with the internet"),
-])
+@pytest.mark.parametrize(
+    ("dockerfile", "words"),
+    [
+        ("FROM registry.example.com/forbidden", "allowedSettings.images"),
+        (f"FROM {IMAGES}/small\nCOPY --from=registry.example.com/forbidden /a /a", "allowedSettings.images"),
+        (f"FROM {IMAGES}/small\nRUN --mount=type=ssh true", "line 2"),
+        (f"FROM {IMAGES}/small\nRUN true", "network: Docker would build with the internet"),
+    ],
+)
 def test_a_dockerfile_is_checked_before_the_first_sample(dockerfile, words):
     Path("Dockerfile").write_text(dockerfile)
     log = evaluate("echo right")
@@ -201,11 +207,14 @@ async def test_shm_ulimits_and_restart_are_honoured(image):
 
 
 @pytest.mark.anyio
-@pytest.mark.parametrize(("keys", "words"), [
-    ("ulimits: {nofile: {soft: 100, hard: 4000000000}}", "nofile is lowered"),
-    ("restart: always, command: [sh, -c, exit 3], healthcheck: {test: 'false'}", "has exited with 3"),
-    ("healthcheck: {interval: 1s}", "healthcheck.test is missing"),
-])
+@pytest.mark.parametrize(
+    ("keys", "words"),
+    [
+        ("ulimits: {nofile: {soft: 100, hard: 4000000000}}", "nofile is lowered"),
+        ("restart: always, command: [sh, -c, exit 3], healthcheck: {test: 'false'}", "has exited with 3"),
+        ("healthcheck: {interval: 1s}", "healthcheck.test is missing"),
+    ],
+)
 async def test_a_setting_that_does_not_take_effect_is_an_error(keys, words):
     with pytest.raises((SandboxError, PrerequisiteError), match=words):
         async with started(compose("small", keys)):

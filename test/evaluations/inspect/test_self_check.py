@@ -49,7 +49,10 @@ def sandbox_env(request: pytest.FixtureRequest, shared: SandboxEnvironment, user
 
 @pytest.mark.parametrize("check", FAIL_FOR_ROOT)
 async def test_dockers_provider_fails_the_same_checks_only_for_root(
-    shared: SandboxEnvironment, user: str, check: str, monkeypatch: pytest.MonkeyPatch,
+    shared: SandboxEnvironment,
+    user: str,
+    check: str,
+    monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """The test cluster has no Docker, so what that provider passes to docker compose exec runs in the sandbox."""
 

@@ -39,13 +39,24 @@ def compose(default, other):
 
 
 @pytest.mark.anyio
-@pytest.mark.parametrize(("default", "other", "error"), [
-    ("depends_on: {other: {condition: service_completed_successfully}}", "command: sh -c 'sleep 3; exit 4'", "with 4"),
-    ("healthcheck: {test: sleep 5}", "command: sh -c 'sleep 3; echo full; exit 5'", "other: .* with 5: full"),
-    ("", "healthcheck: {test: 'false', interval: 1s, timeout: 1s, retries: 1}", "other: .* healthcheck"),
-    ("depends_on: {other: {condition: service_healthy}}", "", "has no healthcheck"),
-    ("", "command: sh -c 'sleep 0.5; echo broken >&2; false', restart: always", "other: .* keeps failing: .*broken"),
-])
+@pytest.mark.parametrize(
+    ("default", "other", "error"),
+    [
+        (
+            "depends_on: {other: {condition: service_completed_successfully}}",
+            "command: sh -c 'sleep 3; exit 4'",
+            "with 4",
+        ),
+        ("healthcheck: {test: sleep 5}", "command: sh -c 'sleep 3; echo full; exit 5'", "other: .* with 5: full"),
+        ("", "healthcheck: {test: 'false', interval: 1s, timeout: 1s, retries: 1}", "other: .* healthcheck"),
+        ("depends_on: {other: {condition: service_healthy}}", "", "has no healthcheck"),
+        (
+            "",
+            "command: sh -c 'sleep 0.5; echo broken >&2; false', restart: always",
+            "other: .* keeps failing: .*broken",
+        ),
+    ],
+)
 async def test_a_service_that_does_not_start_is_an_error(default, other, error, monkeypatch):
     monkeypatch.setattr("omnia_sandboxes._evaluations.services.RESTART_SECONDS", 5)
     with pytest.raises(SandboxError, match=error):

@@ -93,7 +93,11 @@ class Checker:
         return Checked(container, image, plan.get("fullRoot", False), docker_defaults)
 
     async def _with_image(
-        self, asked: Container, plan: Plan, docker_defaults: bool, found: list[Difference],
+        self,
+        asked: Container,
+        plan: Plan,
+        docker_defaults: bool,
+        found: list[Difference],
     ) -> Container:
         ours = asked.inheriting(asked.assumed)
         image = await self._read(asked, asked.image, found) if asked.image else None
@@ -112,7 +116,12 @@ class Checker:
         return ours
 
     async def _with_dockerfile(
-        self, asked: Container, recipe: Recipe, plan: Plan, docker_defaults: bool, found: list[Difference],
+        self,
+        asked: Container,
+        recipe: Recipe,
+        plan: Plan,
+        docker_defaults: bool,
+        found: list[Difference],
     ) -> tuple[Container, str]:
         if recipe.refusal:
             raise BuildFailed(recipe.refusal, "Invalid")

@@ -30,16 +30,47 @@ from .shell import ULIMITS
 
 # The keys of a service, with a dot between nested ones. Every other key is refused, unless it is empty or false.
 _HONOURED = {
-    "image", "user", "working_dir", "environment", "env_file", "command", "entrypoint", "healthcheck", "platform",
-    "network_mode", "networks", "cpus", "mem_limit", "storage_opt.size", "build", "stdin_open", "shm_size", "restart",
-    "extra_hosts", "hostname", "ulimits", "deploy.resources.limits.cpus", "deploy.resources.limits.memory",
-    "volumes", "depends_on", "container_name",
+    "image",
+    "user",
+    "working_dir",
+    "environment",
+    "env_file",
+    "command",
+    "entrypoint",
+    "healthcheck",
+    "platform",
+    "network_mode",
+    "networks",
+    "cpus",
+    "mem_limit",
+    "storage_opt.size",
+    "build",
+    "stdin_open",
+    "shm_size",
+    "restart",
+    "extra_hosts",
+    "hostname",
+    "ulimits",
+    "deploy.resources.limits.cpus",
+    "deploy.resources.limits.memory",
+    "volumes",
+    "depends_on",
+    "container_name",
 }
 _REPORTED = {"ports", "cpuset", "memswap_limit"}
 # These do not change what a command sees.
 _IGNORED = {
-    "pull_policy", "init", "expose", "labels", "logging", "stop_grace_period", "stop_signal", "tty",
-    "mem_reservation", "deploy.resources.reservations.cpus", "deploy.resources.reservations.memory",
+    "pull_policy",
+    "init",
+    "expose",
+    "labels",
+    "logging",
+    "stop_grace_period",
+    "stop_signal",
+    "tty",
+    "mem_reservation",
+    "deploy.resources.reservations.cpus",
+    "deploy.resources.reservations.memory",
 }
 _CAUSES = {
     "gpus": "a sandbox has no GPUs",
@@ -52,7 +83,10 @@ _CAUSES = {
     "volumes_from": "services cannot share a volume",
 }
 _ARCHITECTURES = {
-    "linux/amd64": "x86_64", "linux/x86_64": "x86_64", "linux/arm64": "aarch64", "linux/arm64/v8": "aarch64",
+    "linux/amd64": "x86_64",
+    "linux/x86_64": "x86_64",
+    "linux/arm64": "aarch64",
+    "linux/arm64/v8": "aarch64",
 }
 _BUILD_KEYS = {"context", "dockerfile", "args", "target", "tags", "labels", "cache_from", "cache_to", "pull"}
 _HOST_GATEWAY = "host-gateway"

@@ -147,7 +147,9 @@ class Container:
         health = self.health.over(image.health)
         env = {"HOME": image.home} if image.home else {}
         return replace(
-            self, user=self.user or image.user, working_dir=self.working_dir or image.working_dir,
+            self,
+            user=self.user or image.user,
+            working_dir=self.working_dir or image.working_dir,
             entrypoint=image.entrypoint if self.entrypoint is None else self.entrypoint,
             cmd=inherited_cmd if self.cmd is None else self.cmd,
             health=health._replace(shell=image.shell) if health.test else health,

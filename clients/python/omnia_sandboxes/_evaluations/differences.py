@@ -27,7 +27,8 @@ class Kind(NamedTuple):
 KINDS = {
     "network": Kind(True, "Run kubectl sandbox allow --internet, or allow all hosts that the tasks use."),
     "no-configuration": Kind(
-        True, "If the task has a compose file, name it NAME-compose.yaml. If it has none, accept this to get Inspect's "
+        True,
+        "If the task has a compose file, name it NAME-compose.yaml. If it has none, accept this to get Inspect's "
         "default image.",
     ),
     "local-configuration": Kind(True, "Run Inspect in a folder without that file."),

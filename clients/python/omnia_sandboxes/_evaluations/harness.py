@@ -118,11 +118,15 @@ def _arguments(recipe: Recipe) -> tuple[Path, dict[str, object], dict[str, objec
     """Returns the arguments of Build.parse."""
     images = {name: {"user": image.user, "shell": image.shell, "home": image.home} for name, image in recipe.images}
     dockerfile: dict[str, object] = {
-        "args": dict(recipe.args), "noStart": True, "target": recipe.target, "dockerDefaults": recipe.docker_defaults,
+        "args": dict(recipe.args),
+        "noStart": True,
+        "target": recipe.target,
+        "dockerDefaults": recipe.docker_defaults,
         "imageConfigs": images,
     }
     options: dict[str, object] = {
-        "settings": _settings.chosen(None, *recipe.size, network=True), "recipe": {"skipCache": not recipe.cache},
+        "settings": _settings.chosen(None, *recipe.size, network=True),
+        "recipe": {"skipCache": not recipe.cache},
         "evictable": recipe.evictable or None,
     }
     return recipe.folder / recipe.dockerfile, dockerfile, options
@@ -151,7 +155,11 @@ class Run:
     """The sandboxes of one run of a harness in one runtime. Those that are left when the program exits are ended."""
 
     def __init__(
-        self, harness: str, runtime: str | None = None, *, run_id: str | None = None,
+        self,
+        harness: str,
+        runtime: str | None = None,
+        *,
+        run_id: str | None = None,
         logger: logging.Logger = _lease.logger,
     ) -> None:
         self.runtime = runtime_name(runtime)
@@ -195,7 +203,8 @@ class Run:
 
     async def _new_build(self, recipe: Recipe) -> Build:
         return Build(
-            _runtime_front(self.runtime, None, await client()), self.start_seconds + BUILD_SECONDS,
+            _runtime_front(self.runtime, None, await client()),
+            self.start_seconds + BUILD_SECONDS,
             lambda line: self._logger.debug("Building %s: %s", recipe.folder, line),
         )
 
@@ -214,7 +223,10 @@ class Run:
         return await self._create_built(name, services, metadata)
 
     async def _create_built(
-        self, name: str, services: Sequence[Container], metadata: Mapping[str, str],
+        self,
+        name: str,
+        services: Sequence[Container],
+        metadata: Mapping[str, str],
     ) -> list[AsyncSandbox]:
         recipes = {each.build for each in services if each.build}
         builds = (self._templates.get(recipe, functools.partial(self._build, recipe)) for recipe in recipes)
@@ -222,8 +234,13 @@ class Run:
         members = members_of(services)
         for options, each in zip(members.values(), services):
             options.update(
-                image=each.image, snapshot=each.build and templates[each.build].id, cpu=each.cpu, memory=each.memory,
-                disk=each.disk, shared_memory=each.shared_memory, network=each.network,
+                image=each.image,
+                snapshot=each.build and templates[each.build].id,
+                cpu=each.cpu,
+                memory=each.memory,
+                disk=each.disk,
+                shared_memory=each.shared_memory,
+                network=each.network,
                 hosts=each.allow_lists[0] if each.allow_lists else None,
             )
         try:
@@ -245,8 +262,13 @@ class Run:
             self._logger.info("The sandbox of %s is not ready: %s", name, text)
 
         common: dict[str, Any] = {
-            "client": shared, "metadata": {**labels, **self.metadata}, "fail_on_loss": True, "on_progress": on_progress,
-            "keep_for": self._lease_seconds, "end_after": self._lease_seconds, "timeout": self.start_seconds,
+            "client": shared,
+            "metadata": {**labels, **self.metadata},
+            "fail_on_loss": True,
+            "on_progress": on_progress,
+            "keep_for": self._lease_seconds,
+            "end_after": self._lease_seconds,
+            "timeout": self.start_seconds,
         }
         self._sessions[session] = list(members)
         warnings = asyncio.create_task(self._warn_while_waiting(name, lambda: status))

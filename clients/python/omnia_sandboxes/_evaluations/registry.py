@@ -99,8 +99,12 @@ def _connect(host: str, repository: str, insecure: bool) -> Any:
     authority = next(Path("/etc/docker/certs.d", host).glob("*.crt"), None)
     trusted = authority or os.environ.get("REQUESTS_CA_BUNDLE") or ssl.get_default_verify_paths().cafile
     return DXF(
-        "registry-1.docker.io" if host == auth.INDEX_NAME else host, repository, log_in, insecure,
-        tlsverify=str(trusted) if trusted else True, timeout=TIMEOUT_SECONDS,
+        "registry-1.docker.io" if host == auth.INDEX_NAME else host,
+        repository,
+        log_in,
+        insecure,
+        tlsverify=str(trusted) if trusted else True,
+        timeout=TIMEOUT_SECONDS,
     )
 
 

@@ -10,8 +10,16 @@ SHELL = ("/bin/sh", "-c")
 
 # The flag of each limit, and its unit. dash has another flag for nproc than other shells.
 ULIMITS = {
-    "as": ("-v", 1024), "core": ("-c", 512), "cpu": ("-t", 1), "data": ("-d", 1024), "fsize": ("-f", 512),
-    "memlock": ("-l", 1024), "nofile": ("-n", 1), "rss": ("-m", 1024), "rtprio": ("-r", 1), "stack": ("-s", 1024),
+    "as": ("-v", 1024),
+    "core": ("-c", 512),
+    "cpu": ("-t", 1),
+    "data": ("-d", 1024),
+    "fsize": ("-f", 512),
+    "memlock": ("-l", 1024),
+    "nofile": ("-n", 1),
+    "rss": ("-m", 1024),
+    "rtprio": ("-r", 1),
+    "stack": ("-s", 1024),
     "nproc": ("$(ulimit -u >/dev/null 2>&1 && echo -u || echo -p)", 1),
 }
 

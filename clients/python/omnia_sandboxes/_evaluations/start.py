@@ -75,9 +75,16 @@ class Start:
         if not asked.command:
             return None
         command = shell.limited(shell.restarting(asked.command, asked.restart, patient), asked.ulimits)
-        return await self.call(lambda: self.commands.run(
-            command, asked.working_dir, self._env, background=True, stdin=asked.stdin_open, user=asked.user,
-        ))
+        return await self.call(
+            lambda: self.commands.run(
+                command,
+                asked.working_dir,
+                self._env,
+                background=True,
+                stdin=asked.stdin_open,
+                user=asked.user,
+            )
+        )
 
     async def exec(self, command: Sequence[str], timeout: float, user: str | None) -> CommandResult:
         run = partial(self._sandbox.commands.run, command, self.asked.working_dir, self._env, timeout, user=user)

@@ -27,7 +27,9 @@ class Turns:
     """The calls of one sandbox. report is awaited when the first has to wait."""
 
     def __init__(
-        self, report: Callable[[Difference], Awaitable[None]], record_fault: Callable[[SandboxError], None],
+        self,
+        report: Callable[[Difference], Awaitable[None]],
+        record_fault: Callable[[SandboxError], None],
     ) -> None:
         self._report = report
         self._record_fault = record_fault

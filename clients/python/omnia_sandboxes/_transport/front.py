@@ -144,8 +144,12 @@ class Front:
         return front
 
     async def api(
-        self, action: str, body: Mapping[str, object], headers: Mapping[str, str] | None = None,
-        deadline: float = math.inf, must_exist: bool = False,
+        self,
+        action: str,
+        body: Mapping[str, object],
+        headers: Mapping[str, str] | None = None,
+        deadline: float = math.inf,
+        must_exist: bool = False,
     ) -> Any:
         """Calls the gateway's API with the caller's own token."""
         route = "/".join(self._route.split("/")[:2]) if action in RUNTIME_ACTIONS else self._route
@@ -176,7 +180,11 @@ class Front:
         self._grants.current = None
 
     async def call_tool(
-        self, tool: str, arguments: Mapping[str, Any], deadline: float, on_progress: mcp.OnProgress | None = None,
+        self,
+        tool: str,
+        arguments: Mapping[str, Any],
+        deadline: float,
+        on_progress: mcp.OnProgress | None = None,
     ) -> dict[str, Any]:
         """Calls a tool over MCP, which knows neither users, nor settings, nor boot IDs."""
         if self._user:
@@ -242,9 +250,15 @@ class Front:
         await self.check_group_afterwards()
 
     async def open(
-        self, method: str, path: str, query: Mapping[str, object] | None = None,
-        body: bytes | AsyncIterator[bytes] | None = None, content_type: str = "application/json", *,
-        deadline: float = math.inf, read_error: ReadError = tool_error,
+        self,
+        method: str,
+        path: str,
+        query: Mapping[str, object] | None = None,
+        body: bytes | AsyncIterator[bytes] | None = None,
+        content_type: str = "application/json",
+        *,
+        deadline: float = math.inf,
+        read_error: ReadError = tool_error,
     ) -> Response:
         """Sends a request to the sandbox, once. A body that is streamed or large gets a new token first."""
 
@@ -268,9 +282,15 @@ class Front:
         return await send(await self._renew(deadline))
 
     async def _send(
-        self, grant: Grant, method: str, path: str, query: Mapping[str, object] | None = None,
-        body: bytes | AsyncIterator[bytes] | None = None, content_type: str = "application/json",
-        deadline: float = math.inf, read_error: ReadError = tool_error,
+        self,
+        grant: Grant,
+        method: str,
+        path: str,
+        query: Mapping[str, object] | None = None,
+        body: bytes | AsyncIterator[bytes] | None = None,
+        content_type: str = "application/json",
+        deadline: float = math.inf,
+        read_error: ReadError = tool_error,
     ) -> Response:
         query = {**(query or {}), "bootID": self.boot_id, "username": None if path == "/health" else self._user}
         given = {name: value for name, value in query.items() if value is not None}
@@ -321,7 +341,11 @@ class Front:
         return answer
 
     async def call(
-        self, procedure: str, message: Mapping[str, object], *, deadline: float = math.inf,
+        self,
+        procedure: str,
+        message: Mapping[str, object],
+        *,
+        deadline: float = math.inf,
         read_error: ReadError = tool_error,
     ) -> Any:
         """Makes a unary call of Connect RPC."""
@@ -330,7 +354,12 @@ class Front:
             return await response.json()
 
     async def stream(
-        self, procedure: str, message: Mapping[str, object], suffix: bytes = b"", *, deadline: float = math.inf,
+        self,
+        procedure: str,
+        message: Mapping[str, object],
+        suffix: bytes = b"",
+        *,
+        deadline: float = math.inf,
         read_error: ReadError = tool_error,
     ) -> Stream:
         """Opens a stream of Connect RPC. The suffix follows the request's message as it is."""

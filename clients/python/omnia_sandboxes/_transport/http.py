@@ -31,8 +31,13 @@ PIECE_BYTES = 1 << 20
 # A sandbox is not trusted, so nothing that it sends as one message may be larger.
 MAX_MESSAGE_BYTES = 32 << 20
 STATUS_REASONS = {
-    400: "BadRequest", 401: "Unauthorized", 403: "Forbidden", 404: "NotFound", 413: "RequestEntityTooLarge",
-    429: "TooManyRequests", 503: "NotReady",
+    400: "BadRequest",
+    401: "Unauthorized",
+    403: "Forbidden",
+    404: "NotFound",
+    413: "RequestEntityTooLarge",
+    429: "TooManyRequests",
+    503: "NotReady",
 }
 
 
@@ -161,7 +166,11 @@ class Response:
 
 
 async def send(
-    client: Client, method: str, url: str, headers: Mapping[str, str], body: bytes | AsyncIterator[bytes] | None,
+    client: Client,
+    method: str,
+    url: str,
+    headers: Mapping[str, str],
+    body: bytes | AsyncIterator[bytes] | None,
     deadline: float,
 ) -> Response:
     """Sends a request and returns the response, whatever its status. The deadline also applies to its body."""
@@ -169,15 +178,21 @@ async def send(
     if remaining <= 0:
         raise interrupted("timed out")
     timeout = aiohttp.ClientTimeout(
-        total=None if remaining == math.inf else remaining, sock_connect=CONNECT_SECONDS, sock_read=SILENCE_SECONDS,
+        total=None if remaining == math.inf else remaining,
+        sock_connect=CONNECT_SECONDS,
+        sock_read=SILENCE_SECONDS,
         ceil_threshold=math.inf,
     )
     if isinstance(body, bytes) and len(body) > PIECE_BYTES:  # aiohttp would copy all of it, and block the loop.
         headers = {**headers, "Content-Length": str(len(body))}
         body = _pieces(body)
     session = aiohttp.ClientSession(
-        connector=await pool(), timeout=timeout, cookie_jar=aiohttp.DummyCookieJar(), read_bufsize=PIECE_BYTES // 4,
-        auto_decompress=False, skip_auto_headers=["Accept-Encoding"],
+        connector=await pool(),
+        timeout=timeout,
+        cookie_jar=aiohttp.DummyCookieJar(),
+        read_bufsize=PIECE_BYTES // 4,
+        auto_decompress=False,
+        skip_auto_headers=["Accept-Encoding"],
     )
     session._retry_connection = False  # It would send a DELETE twice.
     line = Line()
@@ -186,7 +201,12 @@ async def send(
     data = body if body is None or isinstance(body, bytes) else _watched(body, line, source_errors)
     try:
         response = await session.request(
-            method, URL(url, encoded=True), headers=headers, data=data, allow_redirects=False, ssl=client._tls(url),
+            method,
+            URL(url, encoded=True),
+            headers=headers,
+            data=data,
+            allow_redirects=False,
+            ssl=client._tls(url),
             proxy=client._proxy(),
         )
     except aiohttp.ClientHttpProxyError as error:  # Its own text has the proxy's password.

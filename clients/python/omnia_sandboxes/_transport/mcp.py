@@ -22,20 +22,30 @@ OnProgress = Callable[[str, str], Awaitable[None]]
 
 
 async def request(
-    client: Client, url: str, method: str, params: Mapping[str, Any], deadline: float,
-    headers: Mapping[str, str] | None = None, on_progress: OnProgress | None = None,
+    client: Client,
+    url: str,
+    method: str,
+    params: Mapping[str, Any],
+    deadline: float,
+    headers: Mapping[str, str] | None = None,
+    on_progress: OnProgress | None = None,
 ) -> dict[str, Any]:
     """Sends one request, once, and returns its result."""
     meta: dict[str, Any] = {
-        "io.modelcontextprotocol/protocolVersion": PROTOCOL_VERSION, "io.modelcontextprotocol/clientCapabilities": {},
+        "io.modelcontextprotocol/protocolVersion": PROTOCOL_VERSION,
+        "io.modelcontextprotocol/clientCapabilities": {},
     }
     if method == "tools/call":
         meta["sandbox.omnia/fullOutput"] = True  # A class's limit of output is meant for models.
     if on_progress:
         meta["progressToken"] = "progress"
     all_headers = {
-        "Content-Type": "application/json", "Accept": "application/json, text/event-stream",
-        "MCP-Protocol-Version": PROTOCOL_VERSION, "Mcp-Method": method, **(headers or {}), **await client._authorize(),
+        "Content-Type": "application/json",
+        "Accept": "application/json, text/event-stream",
+        "MCP-Protocol-Version": PROTOCOL_VERSION,
+        "Mcp-Method": method,
+        **(headers or {}),
+        **await client._authorize(),
     }
     body = json.dumps({"jsonrpc": "2.0", "id": 1, "method": method, "params": {**params, "_meta": meta}}).encode()
     with await http.send(client, "POST", url, all_headers, body, deadline) as response:
@@ -52,7 +62,11 @@ async def request(
 
 
 async def call(
-    client: Client, url: str, tool: str, arguments: Mapping[str, Any], deadline: float,
+    client: Client,
+    url: str,
+    tool: str,
+    arguments: Mapping[str, Any],
+    deadline: float,
     on_progress: OnProgress | None = None,
 ) -> dict[str, Any]:
     """Calls a tool with mustExist, so that a program never continues in a new, empty sandbox."""

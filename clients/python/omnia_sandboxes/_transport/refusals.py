@@ -12,7 +12,10 @@ from .._file_errors import error_with_code
 from .http import Response
 
 TOOL_REASONS: dict[object, str] = {
-    404: "NotFound", "not_found": "NotFound", 409: "Conflict", "already_exists": "AlreadyExists",
+    404: "NotFound",
+    "not_found": "NotFound",
+    409: "Conflict",
+    "already_exists": "AlreadyExists",
 }
 # Earlier tool servers send no errno.
 IMPLIED_ERRNO: dict[object, str] = {404: "ENOENT", "not_found": "ENOENT", 403: "EACCES", "permission_denied": "EACCES"}

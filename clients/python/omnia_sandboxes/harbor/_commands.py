@@ -29,8 +29,16 @@ class _CannotStart(ToolError):
 
 
 async def run(
-    sandbox: AsyncSandbox, command: str, *, cwd: str | None, envs: Mapping[str, str] | None, timeout: float | None,
-    user: str | None, on_output: OnOutput | None, ulimits: Sequence[Ulimit], shell: str,
+    sandbox: AsyncSandbox,
+    command: str,
+    *,
+    cwd: str | None,
+    envs: Mapping[str, str] | None,
+    timeout: float | None,
+    user: str | None,
+    on_output: OnOutput | None,
+    ulimits: Sequence[Ulimit],
+    shell: str,
 ) -> CommandResult:
     """Unlike commands.run, it outlasts a broken connection despite its timeout, and once started also a cancellation.
 

@@ -82,8 +82,12 @@ class OmniaEnvironment(BaseEnvironment):
     @property
     def capabilities(self) -> EnvironmentCapabilities:
         return EnvironmentCapabilities(
-            disable_internet=True, dynamic_network_policy=True, network_allowlist=True,
-            network_allowlist_hostnames=True, network_allowlist_wildcard_hostnames=True, docker_compose=True,
+            disable_internet=True,
+            dynamic_network_policy=True,
+            network_allowlist=True,
+            network_allowlist_hostnames=True,
+            network_allowlist_wildcard_hostnames=True,
+            docker_compose=True,
         )
 
     @classmethod
@@ -153,13 +157,19 @@ class OmniaEnvironment(BaseEnvironment):
         variables = {**os.environ, **env, "CPUS": str(cpus or ""), "MEMORY": f"{memory}M" if memory else ""}
         try:
             asked = _task.container_of(
-                self.environment_dir.resolve(), self.task_env_config.docker_image, force_build, variables,
+                self.environment_dir.resolve(),
+                self.task_env_config.docker_image,
+                force_build,
+                variables,
                 self._allow_lists,
             )
         except ValueError as error:
             raise ValueError(f"Omnia sandboxes cannot run {self.environment_name}: {error}") from None
         return replace(
-            asked, cpu=asked.cpu or cpus, memory=asked.memory or memory, disk=asked.disk or self._effective_storage_mb,
+            asked,
+            cpu=asked.cpu or cpus,
+            memory=asked.memory or memory,
+            disk=asked.disk or self._effective_storage_mb,
             env=(*asked.env, *env.items()),
         )
 
@@ -180,7 +190,9 @@ class OmniaEnvironment(BaseEnvironment):
 
     async def _create(self, force_build: bool) -> tuple[Checked, list[AsyncSandbox]]:
         metadata = {
-            "job": self.trial_paths.trial_dir.parent.name, "task": self.environment_name, "trial": self.session_id,
+            "job": self.trial_paths.trial_dir.parent.name,
+            "task": self.environment_name,
+            "trial": self.session_id,
         }
         try:
             checked = await self._run.checker.check(self._container_for(force_build))
@@ -279,7 +291,11 @@ class OmniaEnvironment(BaseEnvironment):
         return await self._turns.take(functools.partial(retry, action) if repeatable else action)
 
     async def exec(
-        self, command: str, cwd: str | None = None, env: dict[str, str] | None = None, timeout_sec: int | None = None,
+        self,
+        command: str,
+        cwd: str | None = None,
+        env: dict[str, str] | None = None,
+        timeout_sec: int | None = None,
         user: str | int | None = None,
     ) -> ExecResult:
         """Runs a command with bash.
@@ -290,8 +306,14 @@ class OmniaEnvironment(BaseEnvironment):
         return await self._exec(MAIN_SERVICE, command, cwd, self._merge_env(env), timeout_sec, self._resolve_user(user))
 
     async def service_exec(
-        self, command: str, *, service: str | None = None, cwd: str | None = None, env: dict[str, str] | None = None,
-        timeout_sec: int | None = None, user: str | int | None = None,
+        self,
+        command: str,
+        *,
+        service: str | None = None,
+        cwd: str | None = None,
+        env: dict[str, str] | None = None,
+        timeout_sec: int | None = None,
+        user: str | int | None = None,
     ) -> ExecResult:
         """As in Docker, another service runs it with sh, and without the task's folder, variables and user."""
         if service is None or service == MAIN_SERVICE:
@@ -305,17 +327,29 @@ class OmniaEnvironment(BaseEnvironment):
             self._faults.record(SandboxError(f"could not stop {service}: {result.stdout}", "ServiceFailed"))
 
     async def _exec(
-        self, service: str, command: str, cwd: str | None, env: dict[str, str] | None, timeout_sec: int | None,
+        self,
+        service: str,
+        command: str,
+        cwd: str | None,
+        env: dict[str, str] | None,
+        timeout_sec: int | None,
         user: str | int | None,
     ) -> ExecResult:
         async with self._call(service) as sandbox:
             container = self._containers[service]
-            result = await self._in_turn(lambda: _commands.run(
-                sandbox, command, cwd=cwd or container.working_dir, envs={**dict(container.env), **(env or {})},
-                timeout=timeout_sec, user=container.user if user is None else str(user),
-                on_output=self._output_callback(), ulimits=container.ulimits,
-                shell="bash" if service == MAIN_SERVICE else "sh",
-            ))
+            result = await self._in_turn(
+                lambda: _commands.run(
+                    sandbox,
+                    command,
+                    cwd=cwd or container.working_dir,
+                    envs={**dict(container.env), **(env or {})},
+                    timeout=timeout_sec,
+                    user=container.user if user is None else str(user),
+                    on_output=self._output_callback(),
+                    ulimits=container.ulimits,
+                    shell="bash" if service == MAIN_SERVICE else "sh",
+                )
+            )
             if result.out_of_memory and container.memory is None:
                 message = "a command was killed at the class's memory limit, which the task has not asked for"
                 raise SandboxError(message + ": set memory_mb, or pass --override-memory-mb", "OutOfMemory")
@@ -344,14 +378,22 @@ class OmniaEnvironment(BaseEnvironment):
         await self.service_download_dir(source_dir, target_dir)
 
     async def service_download_file(
-        self, source_path: str, target_path: Path | str, *, service: str | None = None,
+        self,
+        source_path: str,
+        target_path: Path | str,
+        *,
+        service: str | None = None,
     ) -> None:
         if Path(target_path).is_dir():
             target_path = Path(target_path, posixpath.basename(source_path))
         await self._download(source_path, target_path, service or MAIN_SERVICE)
 
     async def service_download_dir(
-        self, source_dir: str, target_dir: Path | str, *, service: str | None = None,
+        self,
+        source_dir: str,
+        target_dir: Path | str,
+        *,
+        service: str | None = None,
     ) -> None:
         await self._download(source_dir, target_dir, service or MAIN_SERVICE)
 

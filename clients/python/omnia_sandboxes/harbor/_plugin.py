@@ -84,8 +84,11 @@ def _environments(trial: TrialConfig, paths: TaskPaths) -> Iterator[BaseEnvironm
     """Constructs the environments that the trial would, which validates them and starts nothing."""
     task = TaskConfig.model_validate_toml(paths.config_path.read_text(encoding="utf-8"))
     construct = partial(
-        EnvironmentFactory.create_environment_from_config, trial.environment, environment_name=paths.task_dir.name,
-        session_id=trial.trial_name, trial_paths=TrialPaths(trial.trials_dir / trial.trial_name),
+        EnvironmentFactory.create_environment_from_config,
+        trial.environment,
+        environment_name=paths.task_dir.name,
+        session_id=trial.trial_name,
+        trial_paths=TrialPaths(trial.trials_dir / trial.trial_name),
     )
     is_verified = not trial.verifier.disable
     steps: Sequence[StepConfig | None] = task.steps or ()
@@ -93,20 +96,30 @@ def _environments(trial: TrialConfig, paths: TaskPaths) -> Iterator[BaseEnvironm
         separate = resolve_verifier_environment_definition(task, paths, step, validate_inputs=False)
         mode = VerifierEnvironmentMode.SEPARATE if separate else VerifierEnvironmentMode.SHARED
         plan = resolve_trial_network_plan(
-            task, trial.agent, trial.environment, trial.verifier, step, verifier_mode=mode,
+            task,
+            trial.agent,
+            trial.environment,
+            trial.verifier,
+            step,
+            verifier_mode=mode,
         )
         phases = [plan.agent_phase, plan.verifier_phase] if is_verified and not separate else [plan.agent_phase]
         if not trial.is_regrade:
             yield construct(
-                environment_dir=paths.environment_dir, task_env_config=task.environment,
-                mounts=trial.environment.mounts, network_policy=plan.agent_env_baseline, phase_network_policies=phases,
+                environment_dir=paths.environment_dir,
+                task_env_config=task.environment,
+                mounts=trial.environment.mounts,
+                network_policy=plan.agent_env_baseline,
+                phase_network_policies=phases,
             )
         if is_verified and separate:
             if steps and step is not steps[-1] and not trial.is_regrade:
                 _warn_of_two_sandboxes()
             yield construct(
-                environment_dir=separate.directory, task_env_config=separate.config,
-                network_policy=plan.verifier_env_baseline, phase_network_policies=[plan.verifier_phase],
+                environment_dir=separate.directory,
+                task_env_config=separate.config,
+                network_policy=plan.verifier_env_baseline,
+                phase_network_policies=[plan.verifier_phase],
             )
 
 

@@ -24,7 +24,11 @@ LOG_FOLDERS = {"VERIFIER_LOGS": "/logs/verifier", "AGENT_LOGS": "/logs/agent", "
 
 
 def container_of(
-    folder: Path, image: str | None, force_build: bool, variables: Mapping[str, str], allow_lists: tuple[Words, ...],
+    folder: Path,
+    image: str | None,
+    force_build: bool,
+    variables: Mapping[str, str],
+    allow_lists: tuple[Words, ...],
 ) -> Container:
     """Applies the task's compose file to Harbor's own main service. It raises ValueError with all refusals."""
     path = folder / COMPOSE_FILE
@@ -58,7 +62,9 @@ def container_of(
         return replace(each, build=each.build and replace(each.build, cache=not force_build))
 
     return replace(
-        complete(main), others=tuple(map(complete, main.others)), source=str(path if path.exists() else folder.parent),
+        complete(main),
+        others=tuple(map(complete, main.others)),
+        source=str(path if path.exists() else folder.parent),
         assumed=Image() if main.build else image_defaults(folder),
     )
 

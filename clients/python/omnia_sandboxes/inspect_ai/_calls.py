@@ -78,14 +78,24 @@ class Calls:
         self.fault = self.fault or fault
 
     async def exec(
-        self, command: Sequence[str], stdin: str | bytes | None = None, cwd: str | None = None,
-        env: Mapping[str, str] | None = None, user: str | None = None, timeout: float | None = None,
+        self,
+        command: Sequence[str],
+        stdin: str | bytes | None = None,
+        cwd: str | None = None,
+        env: Mapping[str, str] | None = None,
+        user: str | None = None,
+        timeout: float | None = None,
     ) -> ExecResult[str]:
         variables = {**dict(self._config.env), **(env or {})}
         _refuse_null_bytes(*command, *variables, *variables.values())
         run = partial(
-            self.sandbox.commands.run, limited(command, self._config.ulimits), self._path(cwd), variables,
-            timeout or UNLIMITED_SECONDS, stdin=stdin, user=user or self._config.user,
+            self.sandbox.commands.run,
+            limited(command, self._config.ulimits),
+            self._path(cwd),
+            variables,
+            timeout or UNLIMITED_SECONDS,
+            stdin=stdin,
+            user=user or self._config.user,
             max_output_bytes=SandboxEnvironmentLimits.MAX_EXEC_OUTPUT_SIZE,
         )
         try:

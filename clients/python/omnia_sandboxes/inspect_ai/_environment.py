@@ -72,7 +72,9 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
 
     @classmethod
     async def task_init_environment(
-        cls, config: SandboxEnvironmentConfigType | None, metadata: dict[str, str],
+        cls,
+        config: SandboxEnvironmentConfigType | None,
+        metadata: dict[str, str],
     ) -> dict[str, str]:
         """Reads a sample's configuration. Of the calls before the first sample, only this one has the metadata."""
         try:
@@ -101,7 +103,10 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
 
     @classmethod
     async def sample_init(
-        cls, task_name: str, config: SandboxEnvironmentConfigType | None, metadata: dict[str, str],
+        cls,
+        task_name: str,
+        config: SandboxEnvironmentConfigType | None,
+        metadata: dict[str, str],
     ) -> dict[str, SandboxEnvironment]:
         run = _run_for(config)
         checked = await run.checker.check(_task.container_of(config, metadata))
@@ -117,7 +122,8 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
             await run.end(sandboxes[0])
             raise
         environments = {  # As in Docker, a service that has done its work is left out.
-            container.name: cls(run, each, service) for container, each, service in zip(containers, calls, services)
+            container.name: cls(run, each, service)
+            for container, each, service in zip(containers, calls, services)
             if container is checked.container or not service.has_ended
         }
         _remaining.update(environments.values())
@@ -125,7 +131,10 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
 
     @classmethod
     async def sample_cleanup(
-        cls, task_name: str, config: SandboxEnvironmentConfigType | None, environments: dict[str, SandboxEnvironment],
+        cls,
+        task_name: str,
+        config: SandboxEnvironmentConfigType | None,
+        environments: dict[str, SandboxEnvironment],
         interrupted: bool,
     ) -> None:
         services = [each.as_type(cls) for each in environments.values()]
@@ -177,9 +186,15 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
         print(f"Sandboxes of {f'run {id}' if id else _owner()} that were ended: {count}")
 
     async def exec(
-        self, cmd: list[str], input: str | bytes | None = None, cwd: str | None = None,
-        env: dict[str, str] | None = None, user: str | None = None, timeout: int | None = None,
-        timeout_retry: bool = True, concurrency: bool = True,
+        self,
+        cmd: list[str],
+        input: str | bytes | None = None,
+        cwd: str | None = None,
+        env: dict[str, str] | None = None,
+        user: str | None = None,
+        timeout: int | None = None,
+        timeout_retry: bool = True,
+        concurrency: bool = True,
     ) -> ExecResult[str]:
         """Runs a command, at most once. Of output beyond Inspect's limit it returns the end, as with Docker."""
         return await self._calls.exec(cmd, input, cwd, env, user, timeout)

@@ -114,8 +114,16 @@ def _read(config: SandboxEnvironmentConfigType | None, metadata: Mapping[str, ob
 
 def _native(config: OmniaConfig) -> Container:
     container = Container(
-        native=True, name=config.name, image=config.image, cpu=config.cpu, memory=config.memory, disk=config.disk,
-        network=config.network, user=config.user, working_dir=config.working_dir, env=tuple(config.env.items()),
+        native=True,
+        name=config.name,
+        image=config.image,
+        cpu=config.cpu,
+        memory=config.memory,
+        disk=config.disk,
+        network=config.network,
+        user=config.user,
+        working_dir=config.working_dir,
+        env=tuple(config.env.items()),
         architecture=config.architecture,
     )
     if (build := config.build) and not config.image:

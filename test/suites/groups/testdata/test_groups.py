@@ -46,11 +46,14 @@ class GroupTest(unittest.TestCase):
 
 class NamesTest(GroupTest):
     def test_names_bypass_the_proxy_and_follow_a_new_container_pod_or_sandbox(self):
-        group = Sandbox.create_group(RUNTIME, {
-            "app": {"networks": ["front"]},
-            "db": {"networks": {"front": [TRACKER], "back": ["hidden"]}, "aliases": ["My_DB"], "network": False},
-            "alone": {"networks": [], "hosts": [TRACKER]},
-        })
+        group = Sandbox.create_group(
+            RUNTIME,
+            {
+                "app": {"networks": ["front"]},
+                "db": {"networks": {"front": [TRACKER], "back": ["hidden"]}, "aliases": ["My_DB"], "network": False},
+                "alone": {"networks": [], "hosts": [TRACKER]},
+            },
+        )
         app, db, alone = group.values()
         self.assertIn("who are you?", output_of(alone, f"curl -s {TRACKER}"))
         output_of(app, "! grep -w -e hidden -e alone /etc/hosts && echo 127.0.0.9 mine >>/etc/hosts")

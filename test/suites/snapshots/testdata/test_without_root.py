@@ -11,14 +11,17 @@ LIST = "find ~ /tmp /work /var/tmp -mindepth 1 -path '*/kept*' -printf '%p %u %m
 class WithoutRootTest(unittest.TestCase):
     def test_a_fork_has_home_tmp_and_scratch(self) -> None:
         source = Sandbox.create(RUNTIME)
-        output_of(source, """set -e
+        output_of(
+            source,
+            """set -e
             for folder in ~ /tmp /work /var/tmp; do
                 mkdir $folder/kept
                 echo $folder >$folder/kept/file
                 ln -s file $folder/kept/link
                 chmod 500 $folder/kept
             done
-            touch /dev/shm/memory""")
+            touch /dev/shm/memory""",
+        )
         listing = output_of(source, LIST)
         self.assertEqual(len(listing.splitlines()), 12)
 

@@ -54,7 +54,11 @@ class ForksTest(unittest.TestCase):
             self.assertEqual(fork.get_info().memory, 1024)
             output_of(fork, START, timeout=120)
             query(fork, f"insert into notes values ('fork {number}')")
-        notes = [query(sandbox, "select string_agg(text, ', ' order by text) from notes") for sandbox in [source, *forks]]
+        notes = [
+            query(sandbox, "select string_agg(text, ', ' order by text) from notes") for sandbox in [source, *forks]
+        ]
         self.assertEqual(notes, ["before, source", "before, fork 0", "before, fork 1", "before, fork 2"])
-        self.assertEqual(output_of(forks[0], "dpkg --audit; dpkg --verify postgresql-common"),
-                         output_of(source, "dpkg --audit; dpkg --verify postgresql-common"))
+        self.assertEqual(
+            output_of(forks[0], "dpkg --audit; dpkg --verify postgresql-common"),
+            output_of(source, "dpkg --audit; dpkg --verify postgresql-common"),
+        )

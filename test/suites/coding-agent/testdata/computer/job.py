@@ -6,7 +6,9 @@ from omnia_sandboxes import Sandbox
 from support import read_until
 
 if len(sys.argv) == 1:
-    job = Sandbox.create("my-agent", "job").commands.run("echo step 1; read -r; echo step 2; exit 7", background=True, stdin=True)
+    job = Sandbox.create("my-agent", "job").commands.run(
+        "echo step 1; read -r; echo step 2; exit 7", background=True, stdin=True
+    )
     read_until(job, "step 1")
     print(job.pid, flush=True)
     job.wait()

@@ -12,7 +12,9 @@ from omnia_sandboxes import AsyncSandbox, Ended, Sandbox, SandboxError
 class Package(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.sandbox = Sandbox.create("my-agent", "python", envs={"OWN": "value"}, metadata={"language": "python"}, keep_for=3600)
+        cls.sandbox = Sandbox.create(
+            "my-agent", "python", envs={"OWN": "value"}, metadata={"language": "python"}, keep_for=3600
+        )
 
     @classmethod
     def tearDownClass(cls):
@@ -38,7 +40,9 @@ class Package(unittest.TestCase):
 
     def test_all_output_reaches_the_callback(self):
         pieces = []
-        result = self.sandbox.commands.run("cat", stdin="x" * 5_000_000, timeout=0, on_stdout=lambda text: pieces.append(len(text)))
+        result = self.sandbox.commands.run(
+            "cat", stdin="x" * 5_000_000, timeout=0, on_stdout=lambda text: pieces.append(len(text))
+        )
         self.assertEqual((sum(pieces), len(result.stdout), result.truncated), (5_000_000, 1 << 20, True))
 
     def test_folder_keeps_modes_and_links(self):
@@ -130,7 +134,9 @@ class Package(unittest.TestCase):
     def test_a_cancelled_command_is_killed(self):
         async def cancel():
             sandbox, begun = await AsyncSandbox.connect("my-agent", "python"), asyncio.Event()
-            running = asyncio.create_task(sandbox.commands.run("echo begun; sleep 600", timeout=0, on_stdout=lambda _: begun.set()))
+            running = asyncio.create_task(
+                sandbox.commands.run("echo begun; sleep 600", timeout=0, on_stdout=lambda _: begun.set())
+            )
             await begun.wait()
             (process,) = await sandbox.commands.list()
             running.cancel()

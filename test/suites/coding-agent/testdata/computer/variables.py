@@ -10,7 +10,9 @@ secret = sys.argv[1]
 
 
 def kubectl(arguments):
-    return subprocess.check_output(f"kubectl -n $NS {arguments}", shell=True, text=True, stderr=subprocess.DEVNULL).strip()
+    return subprocess.check_output(
+        f"kubectl -n $NS {arguments}", shell=True, text=True, stderr=subprocess.DEVNULL
+    ).strip()
 
 
 def values_until_lost():
@@ -18,7 +20,9 @@ def values_until_lost():
     seen = set()
     for _ in range(900):
         try:
-            value, state = sandbox.commands.run('echo "[$API_KEY]" $(test -e /tmp/old && echo old || echo new)').stdout.split()
+            value, state = sandbox.commands.run(
+                'echo "[$API_KEY]" $(test -e /tmp/old && echo old || echo new)'
+            ).stdout.split()
         except (Interrupted, NotReady):
             continue
         seen.add(value == f"[{secret}]")
@@ -49,4 +53,7 @@ print("from the pool:", pod in pooled, sandbox.commands.run("echo $API_KEY").std
 survives("in a new pod", lambda: kubectl(f"delete pod {pod}"))
 sandbox.files.write("kept", "a file")
 survives("after a wake", suspend_under_a_reader)
-print(sandbox.files.read("kept"), [(info.session, info.state) for info in Sandbox.list("my-agent", metadata={"user": "a b"})])
+print(
+    sandbox.files.read("kept"),
+    [(info.session, info.state) for info in Sandbox.list("my-agent", metadata={"user": "a b"})],
+)
