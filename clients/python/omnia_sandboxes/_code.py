@@ -23,7 +23,10 @@ MAX_RESULT_BYTES = 64 << 20
 
 @dataclass(frozen=True)
 class Result:
-    """Something that code has displayed, in each form that it offers. is_main_result marks the value of the last expression."""
+    """Something that code has displayed, in each form that it offers.
+
+    is_main_result marks the value of the last expression.
+    """
 
     text: str | None = None
     html: str | None = None
@@ -39,7 +42,10 @@ class Result:
 
 @dataclass(frozen=True)
 class ExecutionError:
-    """An exception of the code. The name TimeoutError means that it was interrupted, and ContextDied that its variables are gone."""
+    """An exception of the code.
+
+    The name TimeoutError means that it was interrupted, and ContextDied that its variables are gone.
+    """
 
     name: str
     value: str

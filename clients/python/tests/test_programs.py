@@ -1,4 +1,7 @@
-"""The blocking classes work wherever a program may call them, although they use an event loop. Each test is a process."""
+"""The blocking classes work wherever a program may call them, although they use an event loop.
+
+Each test is a process.
+"""
 
 import signal
 import subprocess

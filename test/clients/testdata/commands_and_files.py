@@ -139,7 +139,8 @@ class Files(OneSandbox):
 
     def test_a_folder_that_cannot_be_read_says_why(self):
         self.command(
-            "mkdir -p partly/a partly/b; head -c 3M /dev/zero >partly/large; touch partly/b/secret; chmod 0 partly/b/secret"
+            "mkdir -p partly/a partly/b; head -c 3M /dev/zero >partly/large; "
+            "touch partly/b/secret; chmod 0 partly/b/secret"
         )
         with self.assertRaisesRegex(ToolError, "secret: permission denied"):
             self.files.download("partly", self.local)

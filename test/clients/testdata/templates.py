@@ -1,4 +1,7 @@
-"""Builds of Dockerfiles from IMAGE. The runtime stranger is like my-agent, rootless lacks full root, and plain snapshots."""
+"""Builds of Dockerfiles from IMAGE.
+
+The runtime stranger is like my-agent, rootless lacks full root, and plain snapshots.
+"""
 
 import asyncio
 import json

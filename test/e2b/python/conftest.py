@@ -8,7 +8,9 @@ import pytest
 
 
 class Awaited:
-    """Wraps a class or an object of the asyncio SDK, and waits for each of its coroutines on a loop in another thread."""
+    """Wraps a class or an object of the asyncio SDK, and waits for each of its coroutines on a loop in another
+    thread.
+    """
 
     def __init__(self, wrapped, loop):
         self.wrapped = wrapped

@@ -92,7 +92,10 @@ def execute(run: Callable[[str, int], None], sites: imports.Sites, request: dict
 
 
 def reopen(name: str, descriptor: int) -> None:
-    """Gives a standard stream a line buffer. With PYTHONUNBUFFERED it has none, and a signal cuts a long write short."""
+    """Gives a standard stream a line buffer.
+
+    With PYTHONUNBUFFERED it has none, and a signal cuts a long write short.
+    """
     stream = open(descriptor, "w", buffering=1, encoding="utf-8", errors="backslashreplace", closefd=False)
     setattr(sys, name, stream)
     setattr(sys, f"__{name}__", stream)

@@ -1,4 +1,7 @@
-"""A development server on loopback. It serves a page, and sends the file "version" over a WebSocket whenever that changes."""
+"""A development server on loopback.
+
+It serves a page, and sends the file "version" over a WebSocket whenever that changes.
+"""
 
 import base64
 import hashlib

@@ -1,4 +1,7 @@
-"""usage: variables.py SECRET. Creates a sandbox with a variable, and says after each loss of its pod whether commands still have it."""
+"""usage: variables.py SECRET.
+
+Creates a sandbox with a variable, and says after each loss of its pod whether commands still have it.
+"""
 
 import subprocess
 import sys
