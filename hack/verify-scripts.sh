@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Lints Python with ruff and JavaScript with oxlint, and checks the types of all but tests with mypy and tsc.
+# It also checks that the Python files are as ruff formats them.
 # It leaves out the files in hack/tools/scripts/unchecked.list, which are older than these checks.
 # With --install-only it only installs these tools, and those with which hack/update-docs.sh reads the packages.
 # The evaluation harnesses take too long to install, so their types count as Any. With --provider HARNESS it only checks
@@ -55,6 +56,10 @@ if [[ ${1:-} == --provider ]]; then
 fi
 
 checked '*.py' | on_input "$python_env/bin/ruff" check --config "$config/ruff.toml"
+checked '*.py' | on_input "$python_env/bin/ruff" format --diff --config "$config/ruff.toml" || {
+	echo "Format those files: $python_env/bin/ruff format --config $config/ruff.toml FILE..." >&2
+	exit 1
+}
 sources '*.py' | grep -vxF "$(providers)" | PYTHONPATH=bin/python on_input "${mypy[@]}"
 providers | PYTHONPATH=bin/python on_input "${mypy[@]}" --cache-dir .mypy_cache/providers \
 	--ignore-missing-imports --disable-error-code import-untyped --allow-subclassing-any --allow-untyped-decorators \
