@@ -2,6 +2,7 @@
 
 import pytest
 from omnia_sandboxes._evaluations.container import Image
+from omnia_sandboxes.harbor import OmniaEnvironment
 from omnia_sandboxes.harbor._task import image_defaults
 from support import PLUGIN, write_task
 
@@ -96,3 +97,8 @@ def test_a_wrong_setup_starts_no_job(start_job, tasks, variables, words):
 def test_user_and_entrypoint_are_those_of_the_last_stage(tmp_path, dockerfile, expected):
     (tmp_path / "Dockerfile").write_text(dockerfile)
     assert image_defaults(tmp_path) == expected
+
+
+def test_a_wrong_option_is_refused_with_the_public_import_path():
+    with pytest.raises(ValueError, match=r"omnia_sandboxes\.harbor:OmniaEnvironment"):
+        OmniaEnvironment.preflight({"runtmie": "my-agent"})
