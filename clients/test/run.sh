@@ -13,10 +13,12 @@ cd clients/python
 "${with_gateway[@]}" python3 -m unittest -v
 
 cd ../typescript
-"${with_gateway[@]}" node --test ./*.test.js
+"${with_gateway[@]}" node --test ./*.test.js test/*.test.js
 node_modules/.bin/tsc
-for types in *.d.ts; do
-	diff -u "$types" "build/$types" || { echo "$types is not up to date: run npm run types in clients/typescript"; exit 1; }
+./copy-types.sh build/public
+for types in errors.d.ts index.d.ts types; do
+	diff -ru "$types" "build/public/$types" ||
+		{ echo "$types is not up to date: run npm run types in clients/typescript"; exit 1; }
 done
 node --test ../test/surface.test.mjs
 

@@ -15,7 +15,7 @@ const pieceBytes = 256 << 10;
 const maxHeaderBytes = 64 << 10;
 const readAt = promisify(fs.read);
 
-/** @typedef {import("./front.js").Response} Response */
+/** @typedef {import("./response.js").Response} Response */
 
 /** @param {number} size */
 export const padding = (size) => (block - (size % block)) % block;

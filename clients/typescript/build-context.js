@@ -7,7 +7,8 @@ import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
 import { block, encode, fieldsOf, padding, readPieces } from "./archive.js";
 import { SandboxError } from "./errors.js";
-import { Ignored, Needed } from "./patterns.js";
+import { Ignored } from "./ignored.js";
+import { Needed } from "./needed.js";
 
 // The server's limit on the compressed archive.
 const maxBytes = 2 ** 30;

@@ -22,11 +22,11 @@ const maxDockerfileBytes = 48 << 10;
 const quotedLines = 20;
 
 /** @typedef {import("./front.js").Front} Front */
-/** @typedef {import("./index.js").BuildOptions} BuildOptions */
+/** @typedef {import("./typedefs.js").BuildOptions} BuildOptions */
 
 /**
  * @param {Front} front @param {string} folder @param {BuildOptions} options
- * @returns {Promise<import("./index.js").Template>}
+ * @returns {Promise<import("./typedefs.js").Template>}
  */
 export async function build(front, folder, options) {
   if (typeof options !== "object") throw wrongOption("options", options, 'an object such as { name: "web" }');

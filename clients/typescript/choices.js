@@ -28,7 +28,7 @@ export function amount(text) {
 
 /**
  * Checks the options, and returns those that were given as the API's settings.
- * @param {import("./index.js").Settings} options
+ * @param {import("./typedefs.js").Settings} options
  * @returns {Choices}
  */
 export function choicesOf({ image, cpu, memory, disk, sharedMemory, network = true, hosts }) {

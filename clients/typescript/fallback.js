@@ -24,8 +24,8 @@ export function orElse(outcome, fallback) {
 }
 
 /**
- * @param {Front} front @param {string | readonly string[]} cmd @param {import("./index.js").RunOptions} options
- * @returns {Promise<import("./index.js").CommandResult>}
+ * @param {Front} front @param {string | readonly string[]} cmd @param {import("./typedefs.js").RunOptions} options
+ * @returns {Promise<import("./typedefs.js").CommandResult>}
  */
 export async function run(front, cmd, options) {
   const { cwd, envs, timeout, onStdout, onStderr, maxOutputBytes, signal } = options;

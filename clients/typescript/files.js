@@ -1,13 +1,143 @@
-// Whole files in memory, and the entries of folders. These calls have a deadline, and work without the streams too.
+import { isUtf8 } from "node:buffer";
 import { retry, within } from "./attempts.js";
 import { SandboxError, ToolError } from "./errors.js";
 import * as fallback from "./fallback.js";
+import { Front } from "./front.js";
+import { checked, tolerated, warnOnce } from "./options.js";
 import * as transfer from "./transfer.js";
+
+/** @import { Entry, FileEvent, ReadLimits, UserOption } from "./typedefs.js" */
 
 const service = "/filesystem.Filesystem/";
 const fileSeconds = 600;
+const maxReadBytes = 256 << 20;
 
-/** @typedef {import("./front.js").Front} Front */
+/** The files of a sandbox. Relative paths start in its working folder. */
+export class Files {
+  /** @type {Front} */
+  #front;
+
+  /** @param {string} url @param {any} [front] The sandbox's own, so that all its parts share one token. */
+  constructor(url, front = new Front(url)) {
+    this.#front = front;
+  }
+
+  /**
+   * Reads a whole file as UTF-8 text.
+   * @overload
+   * @param {string} path @param {{format?: "text"} & ReadLimits} [options] @returns {Promise<string>}
+   */
+  /**
+   * Reads a whole file as bytes.
+   * @overload
+   * @param {string} path @param {{format: "bytes"} & ReadLimits} options @returns {Promise<Uint8Array>}
+   */
+  /**
+   * Yields the pieces of a file, without a timeout.
+   * @overload
+   * @param {string} path @param {{format: "stream", maxBytes?: number} & UserOption} options @returns {Promise<AsyncIterable<Uint8Array>>}
+   */
+  /**
+   * @param {string} path @param {{format?: "text" | "bytes" | "stream"} & ReadLimits} [options]
+   * @returns {Promise<string | Uint8Array | AsyncIterable<Uint8Array>>}
+   */
+  async read(path, options = {}) {
+    const given = tolerated("files.read", options, "format maxBytes timeout user");
+    const front = this.#front.asUser(given.user);
+    const { format = "text", maxBytes = maxReadBytes, timeout } = given;
+    if (format === "stream") return transfer.read(front, path, maxBytes);
+    if (format !== "text" && format !== "bytes") warnOnce(`files.read: format is "${format}": give "text", "bytes" or "stream"`);
+    const data = await read(front, path, maxBytes, timeout);
+    if (format === "bytes") return data;
+    if (!isUtf8(data)) throw new SandboxError(`${path} is not UTF-8 text: read it with { format: "bytes" }`, "NotText");
+    return data.toString();
+  }
+
+  /**
+   * Replaces a file by text, bytes or a stream, and makes missing folders. A write that breaks off leaves the old file.
+   * @param {string} path @param {string | Uint8Array | AsyncIterable<Uint8Array | string>} data @param {UserOption} [options]
+   */
+  async write(path, data, options = {}) {
+    const front = this.#frontFor("files.write", options);
+    if (typeof data === "object" && Symbol.asyncIterator in data) return transfer.write(front, { path }, data);
+    await write(front, path, Buffer.from(data));
+  }
+
+  /**
+   * Copies a local file to a path, or what is in a local folder into a folder.
+   * Modes, modification times and symbolic links are kept.
+   * @param {string} local @param {string} path @param {{signal?: AbortSignal} & UserOption} [options]
+   */
+  async upload(local, path, options = {}) {
+    const { signal, user } = checked(options, "signal user");
+    await transfer.upload(this.#front.asUser(user), local, path, signal);
+  }
+
+  /**
+   * Copies a file to a local path, or what is in a folder into a local folder: by default at most 4 GiB and 200,000 entries.
+   * @param {string} path @param {string} local @param {{maxBytes?: number, maxEntries?: number, signal?: AbortSignal} & UserOption} [options]
+   * @returns {Promise<string[]>} What it left out: links that lead outside, and entries that this system cannot create.
+   */
+  async download(path, local, options = {}) {
+    const { maxBytes = 4 * 2 ** 30, maxEntries = 200_000, signal, user } = checked(options, "maxBytes maxEntries signal user");
+    return transfer.download(this.#front.asUser(user), path, local, { maxBytes, maxEntries, signal });
+  }
+
+  /** Describes a file, a folder or a link, with its absolute path. @param {string} path @param {UserOption} [options] */
+  async getInfo(path, options = {}) {
+    return retry(() => transfer.describe(this.#frontFor("files.getInfo", options), "Stat", { path }));
+  }
+
+  /** Makes a folder with its missing parents, and returns false if it exists. @param {string} path @param {UserOption} [options] */
+  async makeDir(path, options = {}) {
+    return transfer.makeDir(this.#frontFor("files.makeDir", options), path);
+  }
+
+  /** Moves a file or a folder, also to another volume. @param {string} oldPath @param {string} newPath @param {UserOption} [options] */
+  async rename(oldPath, newPath, options = {}) {
+    return transfer.describe(this.#frontFor("files.rename", options), "Move", { source: oldPath, destination: newPath });
+  }
+
+  /**
+   * Watches a folder from now on. An event's name is relative to it.
+   * @param {string} path @param {(event: FileEvent) => unknown} onEvent @param {{recursive?: boolean} & UserOption} [options]
+   */
+  async watchDir(path, onEvent, options = {}) {
+    const { recursive, user } = checked(options, "recursive user");
+    return transfer.watch(this.#front.asUser(user), path, recursive, onEvent);
+  }
+
+  /**
+   * Lists a folder, up to 8 levels deep.
+   * @param {string} [path] @param {{depth?: number} & UserOption} [options]
+   * @returns {Promise<Entry[]>}
+   */
+  async list(path = ".", options = {}) {
+    const { depth, user } = tolerated("files.list", options, "depth user");
+    return list(this.#front.asUser(user), { path, depth });
+  }
+
+  /** Says whether a file or folder exists. It follows symbolic links. @param {string} path @param {UserOption} [options] */
+  async exists(path, options = {}) {
+    return exists(this.#frontFor("files.exists", options), path);
+  }
+
+  /**
+   * Removes a file or an empty folder. With recursive, it removes a folder and its content.
+   * @param {string} path @param {{recursive?: boolean} & UserOption} [options]
+   */
+  async remove(path, options = {}) {
+    const { recursive, user } = tolerated("files.remove", options, "recursive user");
+    await remove(this.#front.asUser(user), { path, recursive });
+  }
+
+  /** For the methods whose only option is the user. @param {string} call @param {UserOption} options */
+  #frontFor(call, options) {
+    return this.#front.asUser(tolerated(call, options, "user").user);
+  }
+}
+
+// The calls below have a deadline, and also work with a tool server that lacks the streams.
 
 /**
  * Runs an action that changes nothing, and repeats it after a temporary error.
@@ -19,7 +149,7 @@ function query(action, seconds = fileSeconds) {
 }
 
 /** @param {Front} front @param {string} path @param {number} maxBytes @param {number} [timeout] */
-export function read(front, path, maxBytes, timeout) {
+function read(front, path, maxBytes, timeout) {
   const collect = async (/** @type {AbortSignal} */ signal) => {
     const pieces = [];
     for await (const piece of transfer.read(front, path, maxBytes, { signal, oneReason: true })) pieces.push(piece);
@@ -31,7 +161,7 @@ export function read(front, path, maxBytes, timeout) {
 }
 
 /** @param {Front} front @param {string} path @param {Buffer} bytes */
-export function write(front, path, bytes) {
+function write(front, path, bytes) {
   // The deadline is for each MiB, so that a large file can cross a slow network.
   const seconds = fileSeconds * Math.max(bytes.length / 2 ** 20, 1);
   return within(seconds, (signal) => {
@@ -42,9 +172,9 @@ export function write(front, path, bytes) {
 
 /**
  * @param {Front} front @param {{path: string, depth?: number}} args
- * @returns {Promise<import("./index.js").Entry[]>}
+ * @returns {Promise<Entry[]>}
  */
-export async function list(front, args) {
+async function list(front, args) {
   const { entries, truncated } = await query((signal) => {
     const listed = front.call(`${service}List`, args, { signal, oneReason: true });
     return fallback.orElse(listed, () => fallback.list(front, args, signal));
@@ -57,7 +187,7 @@ export async function list(front, args) {
 }
 
 /** @param {Front} front @param {string} path */
-export function exists(front, path) {
+function exists(front, path) {
   const stat = async (/** @type {AbortSignal} */ signal) => {
     try {
       const { entry } = await front.call(`${service}Stat`, { path }, { signal, oneReason: true });
@@ -71,7 +201,7 @@ export function exists(front, path) {
 }
 
 /** @param {Front} front @param {{path: string, recursive?: boolean}} args */
-export function remove(front, args) {
+function remove(front, args) {
   return within(fileSeconds, (signal) => {
     const removed = front.call(`${service}Delete`, args, { signal, oneReason: true });
     return fallback.orElse(removed, () => fallback.remove(front, args, signal));

@@ -11,8 +11,8 @@ const maxForks = 100;
 const ttlSeconds = 3600;
 
 /** @typedef {import("./front.js").Front} Front */
-/** @typedef {import("./index.js").ForkOptions} ForkOptions */
-/** @typedef {import("./index.js").Snapshot} Snapshot */
+/** @typedef {import("./typedefs.js").ForkOptions} ForkOptions */
+/** @typedef {import("./typedefs.js").Snapshot} Snapshot */
 
 /**
  * Returns the forks with their sessions. If one fails, it ends them all.

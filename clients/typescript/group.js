@@ -15,12 +15,12 @@ const sharedOptions = "metadata timeout onProgress keepFor endAfter failOnLoss";
 const memberOptions = "image snapshot cpu memory disk sharedMemory network hosts envs sandbox networks aliases";
 
 /** @typedef {import("./front.js").Front} Front */
-/** @typedef {import("./index.js").MemberOptions} MemberOptions */
+/** @typedef {import("./typedefs.js").MemberOptions} MemberOptions */
 /** @typedef {MemberOptions & {name: string, front: Front}} Member */
 
 /**
  * Returns the members once all are ready.
- * @param {Record<string, MemberOptions>} asked @param {import("./index.js").GroupOptions} common
+ * @param {Record<string, MemberOptions>} asked @param {import("./typedefs.js").GroupOptions} common
  * @param {(instance: string, sandbox?: string) => Front} frontOf
  */
 export async function createGroup(asked, common, frontOf) {

@@ -26,7 +26,7 @@ export class Output {
 
   /**
    * @param {{stdout?: string, stderr?: string, pty?: string}} data An event of the process, in base64.
-   * @param {import("./process.js").OutputCallbacks} callbacks
+   * @param {import("./command-handle.js").OutputCallbacks} callbacks
    */
   async take(data, { onStdout, onStderr, onData }) {
     const bytes = Buffer.from(data.stdout ?? data.stderr ?? data.pty ?? "", "base64");
@@ -41,7 +41,7 @@ export class Output {
 
   /**
    * @param {End} end @param {string} [loss] What the sandbox had lost before the process started.
-   * @returns {import("./index.js").CommandResult}
+   * @returns {import("./typedefs.js").CommandResult}
    */
   result(end, loss) {
     const notice = [loss, end.notice].filter(Boolean).join(" ");

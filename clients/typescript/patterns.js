@@ -27,7 +27,7 @@ function translate(token, { lenient } = {}) {
 }
 
 /** In a rule, ** stands for any number of folders. @param {string} pattern */
-function compileRule(pattern) {
+export function compileRule(pattern) {
   const isSuffix = /^\*\*[^/*?[\\][^*?[\\]*$/.test(pattern); // Only then does Docker let ** match a part of a name.
   const expression = pattern.replace(tokens, (token, offset) => {
     if (!token.startsWith("**")) return translate(token);
@@ -37,47 +37,10 @@ function compileRule(pattern) {
 }
 
 /** A name in a source also matches itself, as the folder [user-id] must. @param {string} name */
-function compileSource(name) {
+export function compileSource(name) {
   const expression = name.replace(tokens, (token) => translate(token, { lenient: true }));
   return new RegExp(`^(?:${Array.from(name, literal).join("")}|${expression})$`, "u");
 }
 
 /** @param {string} path */
-const namesOf = (path) => posix.normalize(path).split("/").filter(Boolean);
-
-/** The rules of a .dockerignore. The last one that matches a path, or a folder above it, decides. */
-export class Ignored {
-  #lastFirst;
-
-  /** @param {string} text */
-  constructor(text) {
-    const lines = text.split("\n").filter((line) => line.trim() && !line.startsWith("#"));
-    this.#lastFirst = lines.reverse().map((line) => {
-      const pattern = line.trim().replace(/^!\s*/, "");
-      return { ignores: !line.trim().startsWith("!"), rule: compileRule(namesOf(pattern).join("/")) };
-    });
-    this.hasExceptions = this.#lastFirst.some(({ ignores }) => !ignores);
-  }
-
-  /** @param {string} path */
-  has(path) {
-    const paths = path.split("/").map((_, depth, names) => names.slice(0, depth + 1).join("/"));
-    return this.#lastFirst.find(({ rule }) => paths.some((path) => rule.test(path)))?.ignores ?? false;
-  }
-}
-
-/** The paths that the sources of COPY match, with the folders above them and everything below. */
-export class Needed {
-  #patterns;
-
-  /** @param {string[]} sources */
-  constructor(sources) {
-    this.#patterns = sources.map((source) => namesOf(`/${source}`).map(compileSource));
-  }
-
-  /** @param {string} path */
-  has(path) {
-    const names = path.split("/");
-    return this.#patterns.some((pattern) => names.every((name, depth) => pattern[depth]?.test(name) ?? true));
-  }
-}
+export const namesOf = (path) => posix.normalize(path).split("/").filter(Boolean);

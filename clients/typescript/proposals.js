@@ -8,7 +8,7 @@ const proposeSeconds = 900;
 const pollSeconds = 2;
 
 /** @typedef {import("./front.js").Front} Front */
-/** @typedef {import("./index.js").Proposal} Proposal */
+/** @typedef {import("./typedefs.js").Proposal} Proposal */
 /**
  * @typedef {object} Status A ProjectVersion as the API describes it.
  * @property {string} version

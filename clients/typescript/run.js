@@ -13,7 +13,7 @@ const maxTailBytes = 16 << 20;
 const olderMaxTailBytes = 1 << 20;
 
 /** @typedef {import("./front.js").Front} Front */
-/** @typedef {import("./index.js").RunOptions} RunOptions */
+/** @typedef {import("./typedefs.js").RunOptions} RunOptions */
 
 /** @param {Front} front @param {string | readonly string[]} cmd @param {RunOptions} options */
 export function run(front, cmd, options) {

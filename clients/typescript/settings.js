@@ -53,7 +53,7 @@ export class Settings {
 
   /**
    * Returns a sandbox's URL for MCP.
-   * @param {string} runtime @param {string} session @param {import("./index.js").ConnectOptions} options
+   * @param {string} runtime @param {string} session @param {import("./typedefs.js").ConnectOptions} options
    */
   sandboxUrl(runtime, session, { sandbox, namespace, instance, port, path, transport }) {
     const gateway = this.#given.url ?? (process.env.OMNIA_SANDBOX_GATEWAY || defaultGateway);

@@ -14,7 +14,7 @@ const namePattern = /^[A-Za-z0-9][\w.:-]{0,127}$/;
 const pollSeconds = 2;
 
 /** @typedef {import("./front.js").Front} Front */
-/** @typedef {import("./index.js").Snapshot} Snapshot */
+/** @typedef {import("./typedefs.js").Snapshot} Snapshot */
 /**
  * @typedef {object} Info A snapshot as the API describes it.
  * @property {string} id

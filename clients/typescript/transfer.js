@@ -87,7 +87,7 @@ export async function download(front, path, local, { maxBytes, maxEntries, signa
   }
 }
 
-/** @param {Front} front @param {string} method @param {object} message @returns {Promise<import("./index.js").Entry>} */
+/** @param {Front} front @param {string} method @param {object} message @returns {Promise<import("./typedefs.js").Entry>} */
 export async function describe(front, method, message) {
   const { entry } = await front.call(service + method, message);
   const type = entry.isSymlink ? "symlink" : (types[entry.type] ?? "other");
@@ -106,8 +106,8 @@ export async function makeDir(front, path) {
 }
 
 /**
- * @param {Front} front @param {string} path @param {boolean | undefined} recursive @param {(event: import("./index.js").FileEvent) => unknown} onEvent
- * @returns {Promise<import("./index.js").Watch>}
+ * @param {Front} front @param {string} path @param {boolean | undefined} recursive @param {(event: import("./typedefs.js").FileEvent) => unknown} onEvent
+ * @returns {Promise<import("./typedefs.js").Watch>}
  */
 export async function watch(front, path, recursive, onEvent) {
   const abort = new AbortController();

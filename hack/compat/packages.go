@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	_ "embed"
+	"io/fs"
 	"maps"
 	"os"
 	"os/exec"
@@ -26,17 +27,20 @@ func readPython(ctx context.Context, root string) (promises, error) {
 
 // readTypeScript reads the public names of the TypeScript package from its declarations, which `make test-clients` keeps up to date.
 func readTypeScript(_ context.Context, root string) (promises, error) {
-	files, err := filepath.Glob(filepath.Join(root, "clients/typescript/*.d.ts"))
-	if err != nil {
-		return nil, err
-	}
+	folder := os.DirFS(filepath.Join(root, "clients/typescript"))
 	modules := map[string]string{}
-	for _, file := range files {
-		text, err := os.ReadFile(file)
+	for _, pattern := range []string{"*.d.ts", "types/*.d.ts"} {
+		files, err := fs.Glob(folder, pattern)
 		if err != nil {
 			return nil, err
 		}
-		modules[strings.TrimSuffix(filepath.Base(file), ".d.ts")] = string(text)
+		for _, file := range files {
+			text, err := fs.ReadFile(folder, file)
+			if err != nil {
+				return nil, err
+			}
+			modules[strings.TrimSuffix(file, ".d.ts")] = string(text)
+		}
 	}
 	return ofModules(modules), nil
 }
@@ -44,13 +48,13 @@ func readTypeScript(_ context.Context, root string) (promises, error) {
 var (
 	exportLine = regexp.MustCompile(
 		`^export (?:declare )?(class|type|interface|function|const) (\w+)(?: (extends \w+)| = (\w+) &)?`)
-	reexportLine = regexp.MustCompile(`^export (?:\*|\{(.*)\}) from "\./(\w+)\.js"`)
+	reexportLine = regexp.MustCompile(`^export (?:\*|\{(.*)\}) from "\./([\w/-]+)\.js"`)
 	memberLine   = regexp.MustCompile(`^((?:    )+)(?:static |readonly )*(\w+|\[Symbol\.\w+\])\??[:(]`)
 	// intersectionLine ends an object type that also has the members of a named type.
 	intersectionLine = regexp.MustCompile(`^((?:    )*)\} & (\w+)`)
 )
 
-// ofModules returns the promises of a package's declarations, which are given by the names of their modules. Programs
+// ofModules returns the promises of a package's declarations, which are given by the paths of their modules. Programs
 // can import only what index exports, but they use the other modules' classes and types through it.
 func ofModules(modules map[string]string) promises {
 	out := promises{}

@@ -21,7 +21,7 @@ const comment = (item) => ts.displayPartsToString(item.getDocumentationComment(c
 /** Returns a declaration's type as it is written, on one line. @param {TS.Declaration | undefined} node */
 function typeOf(node) {
   const text = /** @type {TS.HasType} */ (node).type?.getText() ?? "";
-  return text.replace(/import\(.*?\)\.|\bprocesses\./g, "").replace(/\s+/g, " ").replaceAll("; }", " }");
+  return text.replace(/import\(.*?\)\./g, "").replace(/\s+/g, " ").replaceAll("; }", " }");
 }
 
 /** Returns the name and the type of a property or a parameter. @param {TS.Symbol} symbol */

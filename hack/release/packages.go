@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -40,7 +42,7 @@ func (r *release) writeNPMPackage(readme []byte) error {
 	if manifest, err = json.MarshalIndent(all, "", "  "); err != nil {
 		return err
 	}
-	files, err := readMatching(folder, listed.Files...)
+	files, err := readListed(folder, listed.Files)
 	if err != nil {
 		return err
 	}
@@ -53,6 +55,26 @@ func (r *release) writeNPMPackage(readme []byte) error {
 		return err
 	}
 	return os.WriteFile(r.output("npm/omnia-sandboxes-"+version+".tgz"), content, 0o644)
+}
+
+// readListed reads the files that a package.json lists. A pattern that starts with "!" excludes earlier matches.
+func readListed(folder string, patterns []string) ([]file, error) {
+	var files []file
+	for _, pattern := range patterns {
+		if excluded, found := strings.CutPrefix(pattern, "!"); found {
+			files = slices.DeleteFunc(files, func(f file) bool {
+				matches, _ := path.Match(excluded, f.name)
+				return matches
+			})
+			continue
+		}
+		matched, err := readMatching(folder, pattern)
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, matched...)
+	}
+	return files, nil
 }
 
 // readMatching reads the files that match the patterns. Each pattern must match at least one.

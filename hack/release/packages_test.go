@@ -13,10 +13,9 @@ import (
 // copyClients copies the packages' sources to a repository, without node_modules.
 func copyClients(t *testing.T, root string) {
 	t.Helper()
-	files, err := readMatching("../../clients", "README.md", "python/pyproject.toml", "python/omnia_sandboxes/*.*", "typescript/*.*")
-	require.NoError(t, err)
-	for _, f := range files {
-		write(t, root+"/clients/"+f.name, string(f.content))
+	const sources = "find README.md python typescript -name node_modules -prune -o -type f -print"
+	for name := range strings.FieldsSeq(shell(t, "../../clients", sources)) {
+		write(t, root+"/clients/"+name, read(t, "../../clients/"+name))
 	}
 }
 
@@ -56,9 +55,9 @@ func TestPack_Wheel_HasTheVersionTheDependenciesAndTheTypes(t *testing.T) {
 
 func TestPack_NPMPackage_HasTheVersionAndNothingForDevelopment(t *testing.T) {
 	dist := packed(t, "")
-	const modules = `ls *.js *.d.ts | grep -v '\.test\.js$'`
+	const modules = `ls *.js *.d.ts types/* | grep -v '\.test\.js$'`
 	assert.ElementsMatch(t, strings.Fields("LICENSE README.md package.json "+shell(t, "../../clients/typescript", modules)),
-		strings.Fields(shell(t, dist, "tar xzf npm/omnia-sandboxes-0.2.0.tgz; ls -A package")))
+		strings.Fields(shell(t, dist, "tar xzf npm/omnia-sandboxes-0.2.0.tgz; cd package; find * -type f")))
 	manifest := read(t, dist+"/package/package.json")
 	assert.Contains(t, manifest, `"version": "0.2.0"`)
 	assert.Contains(t, manifest, `"tar":`)

@@ -65,7 +65,7 @@ func TestPython_NestAsyncioOnTheNewestPython(t *testing.T) {
 
 func TestTypeScript_OwnTests(t *testing.T) {
 	t.Parallel()
-	const script = "cd clients/typescript; TEST_REAL_GATEWAY=1 node --test --test-reporter=spec *.test.js"
+	const script = "cd clients/typescript; TEST_REAL_GATEWAY=1 node --test --test-reporter=spec *.test.js test/*.test.js"
 	runNodeTests(t, newPackageNamespace(t), script)
 }
 

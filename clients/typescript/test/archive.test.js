@@ -7,8 +7,8 @@ import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
 
-import { pack, unpack } from "./archive.js";
-import { Response } from "./front.js";
+import { pack, unpack } from "../archive.js";
+import { Response } from "../response.js";
 
 function entry(name, { type = "0", target = "", size = 0, mode = 0o644 } = {}) {
   const block = Buffer.alloc(512);

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { list } from "tar/list";
-import { pack } from "./build-context.js";
+import { pack } from "../build-context.js";
 
 const fixture = (name) => fs.readFileSync(`../test/build-context/${name}`, "utf8");
 
