@@ -21,13 +21,4 @@ for types in errors.d.ts index.d.ts types; do
 		{ echo "$types is not up to date: run npm run types in clients/typescript"; exit 1; }
 done
 node --test ../test/surface.test.mjs
-
-# For a git URL, npm packs the repository's root. That package must load, and have the types and the same exports.
-consumer=$(mktemp -d)
-trap 'rm -rf "$consumer"' EXIT
-npm pack --silent --pack-destination "$consumer" ../.. >/dev/null
-exports=$(node --input-type=module --eval 'console.log(Object.keys(await import("./index.js")))')
-cd "$consumer"
-npm install --prefix . --silent --prefer-offline --no-audit ./omnia-sandboxes-*.tgz
-node --input-type=module --eval 'console.log(Object.keys(await import("omnia-sandboxes")))' | diff -u <(echo "$exports") -
-test -f "node_modules/omnia-sandboxes/$(node --print 'require("omnia-sandboxes/package.json").types')"
+"${with_gateway[@]}" ../test/consumers.sh
