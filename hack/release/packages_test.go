@@ -61,5 +61,6 @@ func TestPack_NPMPackage_HasTheVersionAndNothingForDevelopment(t *testing.T) {
 	manifest := read(t, dist+"/package/package.json")
 	assert.Contains(t, manifest, `"version": "0.2.0"`)
 	assert.Contains(t, manifest, `"tar":`)
+	assert.Contains(t, manifest, `"repository":`)
 	assert.NotRegexp(t, "devDependencies|scripts", manifest)
 }
