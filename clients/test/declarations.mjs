@@ -27,10 +27,13 @@ export const exported = checker.getExportsOfModule(/** @type {TS.Symbol} */ (ind
 
 /** Returns the public properties of a type, without those of JavaScript's own types. @param {TS.Type} type */
 export function propertiesOf(type) {
-  return type.getNonNullableType().getProperties().filter(({ name, declarations = [] }) => {
-    const isOurs = declarations.some((node) => !program.isSourceFileDefaultLibrary(node.getSourceFile()));
-    return isOurs && /^[a-z]|^_meta$/.test(name);
-  });
+  return type
+    .getNonNullableType()
+    .getProperties()
+    .filter(({ name, declarations = [] }) => {
+      const isOurs = declarations.some((node) => !program.isSourceFileDefaultLibrary(node.getSourceFile()));
+      return isOurs && /^[a-z]|^_meta$/.test(name);
+    });
 }
 
 /** Returns the members of an exported type, or those that a class does not inherit. @param {TS.Symbol} symbol */

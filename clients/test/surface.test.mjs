@@ -32,10 +32,12 @@ function pythonNames() {
 
 /** An object of options stands for its properties. */
 function argumentsOf(symbol) {
-  return signaturesOf(symbol).flatMap(({ parameters }) => parameters).flatMap((parameter) => {
-    const options = propertiesOf(checker.getTypeOfSymbol(parameter));
-    return options.length ? options : [parameter];
-  });
+  return signaturesOf(symbol)
+    .flatMap(({ parameters }) => parameters)
+    .flatMap((parameter) => {
+      const options = propertiesOf(checker.getTypeOfSymbol(parameter));
+      return options.length ? options : [parameter];
+    });
 }
 
 function typeScriptNames() {
@@ -49,9 +51,15 @@ function typeScriptNames() {
 function assertOnly(justified, names, others) {
   const missing = names.filter((name) => !others.includes(name));
   const outermost = missing.filter((name) => !missing.some((outer) => name.startsWith(`${outer}.`)));
-  assert.deepEqual(outermost.filter((name) => !Object.values(justified).some((pattern) => pattern.test(name))), []);
+  assert.deepEqual(
+    outermost.filter((name) => !Object.values(justified).some((pattern) => pattern.test(name))),
+    [],
+  );
   for (const pattern of Object.values(justified)) {
-    assert.ok(outermost.some((name) => pattern.test(name)), `${pattern} is no longer a difference: remove it`);
+    assert.ok(
+      outermost.some((name) => pattern.test(name)),
+      `${pattern} is no longer a difference: remove it`,
+    );
   }
 }
 

@@ -56,7 +56,13 @@ export class Acquisition {
   async connect(url) {
     const onProgress = (/** @type {unknown} */ _, /** @type {string} */ text) => this.#wait.report(text);
     await this.#wait.repeat((signal) => {
-      return gateway.request(this.#front.transport, url, "tools/list", {}, { headers: this.#headers, signal, onProgress });
+      return gateway.request(
+        this.#front.transport,
+        url,
+        "tools/list",
+        {},
+        { headers: this.#headers, signal, onProgress },
+      );
     });
   }
 
@@ -82,7 +88,8 @@ export class Acquisition {
       return await this.#wait.poll(longest, send, signal);
     } catch (error) {
       // The releases that refuse the field no longer change their words. Those before them lack the route.
-      const refused = error instanceof SandboxError && error.reason === "BadRequest" && /unknown field/.test(error.message);
+      const refused =
+        error instanceof SandboxError && error.reason === "BadRequest" && /unknown field/.test(error.message);
       if (refused || lacksRoute(error)) return undefined;
       throw error;
     }
@@ -122,12 +129,14 @@ export async function endAll(fronts, signal) {
   const remaining = fronts.values();
   /** @type {unknown[]} */
   const errors = [];
-  await Promise.all(Array.from({ length: endsAtOnce }, async () => {
-    for (const front of remaining) {
-      const ending = retry(() => front.api("end", {}, { signal }), signal);
-      await ending.catch((error) => error instanceof Ended || errors.push(error));
-    }
-  }));
+  await Promise.all(
+    Array.from({ length: endsAtOnce }, async () => {
+      for (const front of remaining) {
+        const ending = retry(() => front.api("end", {}, { signal }), signal);
+        await ending.catch((error) => error instanceof Ended || errors.push(error));
+      }
+    }),
+  );
   if (errors.length) throw errors[0];
 }
 

@@ -93,7 +93,7 @@ async function* encodeFile(file, name) {
 
 /** Yields the first size bytes of an open file. @param {string} file @param {number} fd @param {number} size */
 export async function* readPieces(file, fd, size) {
-  for (let offset = 0; offset < size; ) {
+  for (let offset = 0; offset < size;) {
     const piece = Buffer.allocUnsafe(Math.min(pieceBytes, size - offset));
     const { bytesRead } = await readAt(fd, piece, 0, piece.length, offset);
     if (!bytesRead) throw new Error(`${file} became shorter while it was read`);

@@ -135,7 +135,7 @@ class Build {
     await this.#call("build", request);
     /** @type {string[]} */
     let lastLines = [];
-    for (let logOffset = 0; ; ) {
+    for (let logOffset = 0; ;) {
       const answer = await this.#call("build-progress", { logOffset });
       const { offset = 0, lines = [] } = answer.log ?? {};
       logOffset = offset + lines.length;
@@ -161,7 +161,7 @@ class Build {
 
   /** @template T @param {() => Promise<T>} action */
   async #persist(action) {
-    for (let giveUp = this.#deadline; ; ) {
+    for (let giveUp = this.#deadline; ;) {
       try {
         return await action();
       } catch (error) {

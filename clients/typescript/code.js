@@ -44,18 +44,36 @@ const maxResultBytes = 64 << 20;
 
 /** @param {any} event @returns {Result} */
 function resultOf(event) {
-  const forms = ["text", "html", "markdown", "svg", "latex", "json", "png", "jpeg", "pdf"].filter((form) => form in event);
-  const decoded = forms.map((form) => [form, ["png", "jpeg", "pdf"].includes(form) ? Buffer.from(event[form], "base64") : event[form]]);
+  const forms = ["text", "html", "markdown", "svg", "latex", "json", "png", "jpeg", "pdf"].filter(
+    (form) => form in event,
+  );
+  const decoded = forms.map((form) => [
+    form,
+    ["png", "jpeg", "pdf"].includes(form) ? Buffer.from(event[form], "base64") : event[form],
+  ]);
   return { isMainResult: event.is_main_result, ...Object.fromEntries(decoded) };
 }
 
 /** @param {any} front @param {string} code @param {CodeOptions} options @returns {Promise<Execution>} */
 export async function runCode(front, code, options) {
-  const { context, language, envs, timeout = 60, onStdout, onStderr, onResult, signal } = checked(
-    options, "context language envs timeout onStdout onStderr onResult signal",
-  );
+  const {
+    context,
+    language,
+    envs,
+    timeout = 60,
+    onStdout,
+    onStderr,
+    onResult,
+    signal,
+  } = checked(options, "context language envs timeout onStdout onStderr onResult signal");
   // Without timeout_ms, the sandbox would give results in the form that E2B's SDKs expect.
-  const body = JSON.stringify({ code, context_id: context, language, env_vars: envs, timeout_ms: milliseconds(timeout) });
+  const body = JSON.stringify({
+    code,
+    context_id: context,
+    language,
+    env_vars: envs,
+    timeout_ms: milliseconds(timeout),
+  });
   const response = await front.open("POST", "/execute", { body, signal });
   const [stdout, stderr] = [new Tail(), new Tail()];
   const results = [];
@@ -75,7 +93,8 @@ export async function runCode(front, code, options) {
         if ((size += JSON.stringify(event).length + 512) <= maxResultBytes) results.push(result);
         await onResult?.(result);
       } else if (event.type === "error") {
-        if (["UnsupportedLanguage", "InterpreterUnavailable"].includes(event.name)) throw new SandboxError(event.value, event.name);
+        if (["UnsupportedLanguage", "InterpreterUnavailable"].includes(event.name))
+          throw new SandboxError(event.value, event.name);
         error = { name: event.name, value: event.value, traceback: event.traceback };
       }
       ended = event.type === "end_of_execution" || ended;

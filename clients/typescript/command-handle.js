@@ -51,7 +51,8 @@ export class CommandHandle {
     this.missedBytes = 0;
     if (!stream) return;
     this.#unread = { stream, abort };
-    if (Object.values(callbacks).some(Boolean)) this.#follow().catch(() => {}); // wait reports it
+    if (Object.values(callbacks).some(Boolean))
+      this.#follow().catch(() => {}); // wait reports it
     else this.#closeUnread().catch(() => {});
   }
 
@@ -156,7 +157,8 @@ export class CommandHandle {
     for (let failures = 0, broke = false; !this.#end; stream = undefined, broke = true) {
       let inCallback = false;
       try {
-        if (broke && (await this.#front.api("info", {}, { signal })).state === "Suspended") { // Attaching would resume it.
+        if (broke && (await this.#front.api("info", {}, { signal })).state === "Suspended") {
+          // Attaching would resume it.
           throw errorFor("Suspended", "the sandbox was suspended, which has ended its processes");
         }
         const request = { process: this.#selector, offset: this.#output.offset };
@@ -170,7 +172,12 @@ export class CommandHandle {
         }
         if (!this.#end) throw interrupted("the stream ended early");
       } catch (error) {
-        if (inCallback || !(error instanceof Interrupted || error instanceof NotReady) || failures === reattachDelays.length) throw error;
+        if (
+          inCallback ||
+          !(error instanceof Interrupted || error instanceof NotReady) ||
+          failures === reattachDelays.length
+        )
+          throw error;
         await sleep(reattachDelays[failures++] * 1000, undefined, { signal });
       }
     }

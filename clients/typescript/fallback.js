@@ -31,7 +31,10 @@ export async function run(front, cmd, options) {
   const { cwd, envs, timeout, onStdout, onStderr, maxOutputBytes, signal } = options;
   const stdin = textOf(options.stdin);
   const args = { [typeof cmd === "string" ? "command" : "args"]: cmd, cwd, env: envs, stdin, timeout_seconds: timeout };
-  const callbacks = new Map([["stdout", onStdout], ["stderr", onStderr]]);
+  const callbacks = new Map([
+    ["stdout", onStdout],
+    ["stderr", onStderr],
+  ]);
   /** @type {import("./gateway.js").RequestOptions["onProgress"]} */
   const onProgress = onStdout || onStderr ? (stream, text) => callbacks.get(stream ?? "")?.(text) : undefined;
   const { structuredContent: result, _meta } = await front.callTool("run_command", args, { onProgress, signal });
@@ -57,13 +60,16 @@ export async function run(front, cmd, options) {
 function textOf(stdin) {
   if (!(stdin instanceof Uint8Array)) return stdin;
   if (isUtf8(stdin)) return Buffer.from(stdin).toString();
-  throw new SandboxError("this gateway or sandbox takes only UTF-8 text as stdin: write the bytes to a file", "Unsupported");
+  throw new SandboxError(
+    "this gateway or sandbox takes only UTF-8 text as stdin: write the bytes to a file",
+    "Unsupported",
+  );
 }
 
 /** @param {Front} front @param {string} path @param {number} maxBytes @param {AbortSignal} signal */
 export async function read(front, path, maxBytes, signal) {
   const pieces = [];
-  for (let offset = 0, earlierSize = 0; ; ) {
+  for (let offset = 0, earlierSize = 0; ;) {
     const result = await front.callTool("read_file", { path, offset, length: pieceBytes }, { signal });
     const { content, encoding, eof, size } = result.structuredContent;
     if (size < earlierSize) {

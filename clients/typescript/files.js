@@ -46,7 +46,8 @@ export class Files {
     const front = this.#front.asUser(given.user);
     const { format = "text", maxBytes = maxReadBytes, timeout } = given;
     if (format === "stream") return transfer.read(front, path, maxBytes);
-    if (format !== "text" && format !== "bytes") warnOnce(`files.read: format is "${format}": give "text", "bytes" or "stream"`);
+    if (format !== "text" && format !== "bytes")
+      warnOnce(`files.read: format is "${format}": give "text", "bytes" or "stream"`);
     const data = await read(front, path, maxBytes, timeout);
     if (format === "bytes") return data;
     if (!isUtf8(data)) throw new SandboxError(`${path} is not UTF-8 text: read it with { format: "bytes" }`, "NotText");
@@ -79,7 +80,12 @@ export class Files {
    * @returns {Promise<string[]>} What it left out: links that lead outside, and entries that this system cannot create.
    */
   async download(path, local, options = {}) {
-    const { maxBytes = 4 * 2 ** 30, maxEntries = 200_000, signal, user } = checked(options, "maxBytes maxEntries signal user");
+    const {
+      maxBytes = 4 * 2 ** 30,
+      maxEntries = 200_000,
+      signal,
+      user,
+    } = checked(options, "maxBytes maxEntries signal user");
     return transfer.download(this.#front.asUser(user), path, local, { maxBytes, maxEntries, signal });
   }
 
@@ -95,7 +101,10 @@ export class Files {
 
   /** Moves a file or a folder, also to another volume. @param {string} oldPath @param {string} newPath @param {UserOption} [options] */
   async rename(oldPath, newPath, options = {}) {
-    return transfer.describe(this.#frontFor("files.rename", options), "Move", { source: oldPath, destination: newPath });
+    return transfer.describe(this.#frontFor("files.rename", options), "Move", {
+      source: oldPath,
+      destination: newPath,
+    });
   }
 
   /**

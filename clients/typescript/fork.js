@@ -57,11 +57,14 @@ async function lifetimeOf(source, snapshot, { keepFor, endAfter, signal }) {
 
 /** @param {Front[]} fronts @param {Snapshot} snapshot @param {object} lifetime @param {ForkOptions} options */
 function acquireAll(fronts, snapshot, lifetime, { timeout, failOnLoss, onProgress, signal }) {
-  return together(fronts.map((front, index) => async (signal) => {
-    const report = (/** @type {string} */ text) => onProgress?.(`fork ${index + 1} of ${fronts.length}: ${text}`);
-    front.choices = { snapshot: snapshot.id };
-    const acquisition = new Acquisition(front, { timeout, onProgress: report, signal });
-    await acquisition.create({ settings: front.choices, fork: true, ...lifetime });
-    if (failOnLoss) await acquisition.failOnLoss();
-  }), signal);
+  return together(
+    fronts.map((front, index) => async (signal) => {
+      const report = (/** @type {string} */ text) => onProgress?.(`fork ${index + 1} of ${fronts.length}: ${text}`);
+      front.choices = { snapshot: snapshot.id };
+      const acquisition = new Acquisition(front, { timeout, onProgress: report, signal });
+      await acquisition.create({ settings: front.choices, fork: true, ...lifetime });
+      if (failOnLoss) await acquisition.failOnLoss();
+    }),
+    signal,
+  );
 }

@@ -225,15 +225,20 @@ export class Front {
    */
   async #checkGroup(signal) {
     if (!this.others.length) return;
-    await together(this.others.map(([name, other]) => async (signal) => {
-      const alone = other.#copy();
-      alone.others = [];
-      const wait = new Wait(`group's member ${name}`, { timeout: lossCheckMs / 1000, signal });
-      await wait.repeat((signal) => alone.currentBootId(signal)).catch((error) => {
-        if (!(error instanceof Lost)) throw error;
-        throw new Lost(`member ${name} has restarted or got a new pod: create a new group`, "Lost");
-      });
-    }), signal);
+    await together(
+      this.others.map(([name, other]) => async (signal) => {
+        const alone = other.#copy();
+        alone.others = [];
+        const wait = new Wait(`group's member ${name}`, { timeout: lossCheckMs / 1000, signal });
+        await wait
+          .repeat((signal) => alone.currentBootId(signal))
+          .catch((error) => {
+            if (!(error instanceof Lost)) throw error;
+            throw new Lost(`member ${name} has restarted or got a new pod: create a new group`, "Lost");
+          });
+      }),
+      signal,
+    );
   }
 
   /** It throws no error that would let the caller believe that a call has not run. @param {AbortSignal} [signal] */

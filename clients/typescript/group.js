@@ -85,10 +85,14 @@ function namesOf(option, names) {
  * @param {Front[]} fronts @param {AbortSignal} [signal]
  */
 async function mayExist(fronts, signal) {
-  const answers = await within(pollSeconds, (signal) => {
-    setMaxListeners(0, signal);
-    return Promise.allSettled(fronts.map((front) => retry(() => front.api("info", {}, { signal }), signal)));
-  }, signal);
+  const answers = await within(
+    pollSeconds,
+    (signal) => {
+      setMaxListeners(0, signal);
+      return Promise.allSettled(fronts.map((front) => retry(() => front.api("info", {}, { signal }), signal)));
+    },
+    signal,
+  );
   return !answers.every((answer) => answer.status === "rejected" && answer.reason instanceof Ended);
 }
 
@@ -103,17 +107,20 @@ async function acquireAll(members, signal) {
   setMaxListeners(0, settled.signal);
   let starting = members.length;
 
-  await together(members.map(({ name, front, timeout, onProgress, envs, metadata }) => async (signal) => {
-    const report = (/** @type {string} */ text) => onProgress?.(`${name}: ${text}`);
-    const acquisition = new Acquisition(front, { timeout, onProgress: report, signal });
-    try {
-      await acquisition.create({ settings: { variables: envs, metadata, ...front.choices }, ...lifetime });
-      if (failOnLoss) await acquisition.failOnLoss();
-    } finally {
-      if (--starting === 0) settled.abort();
-    }
-    await keepAlive(front, lifetime, settled.signal);
-  }), signal);
+  await together(
+    members.map(({ name, front, timeout, onProgress, envs, metadata }) => async (signal) => {
+      const report = (/** @type {string} */ text) => onProgress?.(`${name}: ${text}`);
+      const acquisition = new Acquisition(front, { timeout, onProgress: report, signal });
+      try {
+        await acquisition.create({ settings: { variables: envs, metadata, ...front.choices }, ...lifetime });
+        if (failOnLoss) await acquisition.failOnLoss();
+      } finally {
+        if (--starting === 0) settled.abort();
+      }
+      await keepAlive(front, lifetime, settled.signal);
+    }),
+    signal,
+  );
 }
 
 /**

@@ -59,6 +59,7 @@ export function processConfig(cmd, { cwd, envs }) {
 
 /** Converts a timeout in seconds, where 0 means none. @param {number | undefined} seconds */
 export function milliseconds(seconds) {
-  if (seconds !== undefined && !(seconds >= 0)) throw new TypeError(`timeout is ${seconds}: give a number of seconds, or 0 for no limit`);
+  if (seconds !== undefined && !(seconds >= 0))
+    throw new TypeError(`timeout is ${seconds}: give a number of seconds, or 0 for no limit`);
   return seconds && Number.isFinite(seconds) ? Math.max(Math.round(seconds * 1000), 1) : 0;
 }

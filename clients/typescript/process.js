@@ -35,9 +35,12 @@ export async function run(front, cmd, { stdin, onStdout, onStderr, ...options })
   const handle = await start(front, cmd, { ...options, stdin: Boolean(stdin) }, { onStdout, onStderr });
   try {
     if (stdin instanceof Uint8Array || (stdin && typeof stdin === "string")) {
-      await handle.sendStdin(stdin).then(() => handle.closeStdin()).catch((error) => {
-        if (!(error instanceof ToolError)) throw error; // The process need not read all of it.
-      });
+      await handle
+        .sendStdin(stdin)
+        .then(() => handle.closeStdin())
+        .catch((error) => {
+          if (!(error instanceof ToolError)) throw error; // The process need not read all of it.
+        });
     }
     return handle;
   } catch (error) {
@@ -58,5 +61,10 @@ export async function connect(sandbox, pid) {
 /** @param {any} front @returns {Promise<import("./typedefs.js").ProcessInfo[]>} */
 export async function list(front) {
   const { processes = [] } = await front.call(`${service}List`, {});
-  return processes.map((/** @type {any} */ { pid, config }) => ({ pid, cmd: config.cmd, args: config.args ?? [], ...(config.cwd && { cwd: config.cwd }) }));
+  return processes.map((/** @type {any} */ { pid, config }) => ({
+    pid,
+    cmd: config.cmd,
+    args: config.args ?? [],
+    ...(config.cwd && { cwd: config.cwd }),
+  }));
 }

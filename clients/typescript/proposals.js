@@ -32,7 +32,15 @@ function proposalOf(status) {
   const { version, added = 0, changed = 0, removed = 0, conflicts = 0 } = status;
   const { series, state, expiresAt, decidedBy, reason, leftOut = [] } = status.proposal;
   return {
-    id: series, name: version, state, added, changed, removed, conflicts, leftOut, expiresAt: new Date(expiresAt),
+    id: series,
+    name: version,
+    state,
+    added,
+    changed,
+    removed,
+    conflicts,
+    leftOut,
+    expiresAt: new Date(expiresAt),
     ...(decidedBy && { decidedBy }),
     ...(reason && { reason }),
   };

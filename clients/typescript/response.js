@@ -47,7 +47,7 @@ export class Response {
 
   /** Yields exactly this many bytes. @param {number} size */
   async *pieces(size) {
-    for (let left = size; left > 0; ) {
+    for (let left = size; left > 0;) {
       const piece = await this.read(left);
       if (!piece) throw interrupted("the response ended early");
       left -= piece.length;
@@ -72,7 +72,7 @@ export class Response {
   async *lines() {
     let pieces = [];
     let size = 0;
-    for (let piece; (piece = await this.read()); ) {
+    for (let piece; (piece = await this.read());) {
       for (let end; (end = piece.indexOf("\n")) >= 0; piece = piece.subarray(end + 1)) {
         yield parse(Buffer.concat([...pieces, piece.subarray(0, end)]));
         pieces = [];

@@ -71,19 +71,25 @@ export class Sandbox {
     const front = frontOf(runtime, session, options);
     front.choices = choices;
     const headers = gateway.withoutEmpty({
-      "Omnia-Mount-Role": options.mountRole, "Omnia-Mount-Id": options.mountId,
-      "Omnia-Replaces-Session": options.replacesSession, "X-Omnia-Delegation": options.delegation,
+      "Omnia-Mount-Role": options.mountRole,
+      "Omnia-Mount-Id": options.mountId,
+      "Omnia-Replaces-Session": options.replacesSession,
+      "X-Omnia-Delegation": options.delegation,
     });
     const hasChoices = Object.keys(choices).length > 0;
-    const hasSettings = hasChoices || [envs, metadata, keepFor, endAfter, suspendAtEnd].some((value) => value !== undefined);
+    const hasSettings =
+      hasChoices || [envs, metadata, keepFor, endAfter, suspendAtEnd].some((value) => value !== undefined);
     const settings = { variables: envs, metadata, suspendAtEnd, ...choices };
     const acquisition = new Acquisition(front, { timeout, headers, onProgress, signal });
     try {
-      await acquisition.create(hasSettings ? { settings, keepForSeconds: keepFor, endAfterSeconds: endAfter } : undefined);
+      await acquisition.create(
+        hasSettings ? { settings, keepForSeconds: keepFor, endAfterSeconds: endAfter } : undefined,
+      );
       if (failOnLoss) await acquisition.failOnLoss();
     } catch (error) {
       // Nobody else knows a random session, so nobody else could release it.
-      if (session !== options.session) await discard(front, signal?.aborted || error instanceof NotReady).catch(() => {});
+      if (session !== options.session)
+        await discard(front, signal?.aborted || error instanceof NotReady).catch(() => {});
       throw error;
     }
     // Once the sandbox has ended, a call to the plain URL would create one without these options.
@@ -141,12 +147,18 @@ export class Sandbox {
     // JSON leaves out what is undefined, and the search would then find more.
     const values = typeof metadata === "object" ? Object.values(metadata ?? {}) : [];
     if (!values.length || values.some((value) => typeof value !== "string")) {
-      throw wrongOption("metadata", metadata, "at least one key, and a string for each, so that not every sandbox ends");
+      throw wrongOption(
+        "metadata",
+        metadata,
+        "at least one key, and a string for each, so that not every sandbox ends",
+      );
     }
     const found = await Sandbox.list(runtime, { client, namespace, metadata });
-    await endAll(found.map(({ session, sandbox, instance }) => {
-      return frontOf(runtime, session, { client, namespace, sandbox, instance });
-    }));
+    await endAll(
+      found.map(({ session, sandbox, instance }) => {
+        return frontOf(runtime, session, { client, namespace, sandbox, instance });
+      }),
+    );
     return found.length;
   }
 
@@ -315,12 +327,16 @@ export class Sandbox {
    */
   async lastDisruption() {
     const { transport, url } = this.#front;
-    const listed = await retry(() => within(slackSeconds, (signal) => {
-      return gateway.request(transport, gateway.mustExist(url), "tools/list", {}, { signal });
-    }));
+    const listed = await retry(() =>
+      within(slackSeconds, (signal) => {
+        return gateway.request(transport, gateway.mustExist(url), "tools/list", {}, { signal });
+      }),
+    );
     const last = listed._meta?.["sandbox.omnia/disruption"];
     const restored = last?.restoredTo && { restoredTo: new Date(last.restoredTo) };
-    return last && { reason: last.reason, message: last.message, kept: last.kept ?? [], at: new Date(last.at), ...restored };
+    return (
+      last && { reason: last.reason, message: last.message, kept: last.kept ?? [], at: new Date(last.at), ...restored }
+    );
   }
 
   /**
@@ -343,8 +359,15 @@ function infoOf(item) {
   const [sandbox, instance] = item.handle.split("/");
   const hosts = hostsIn(item);
   return {
-    session: item.sessionID, sandbox, instance, claim: item.claimName, state: item.state.toLowerCase(), metadata: item.metadata ?? {},
-    createdAt: new Date(item.createdAt), ...(item.keepUntil && { keepUntil: new Date(item.keepUntil) }), ...(item.endAt && { endAt: new Date(item.endAt) }),
+    session: item.sessionID,
+    sandbox,
+    instance,
+    claim: item.claimName,
+    state: item.state.toLowerCase(),
+    metadata: item.metadata ?? {},
+    createdAt: new Date(item.createdAt),
+    ...(item.keepUntil && { keepUntil: new Date(item.keepUntil) }),
+    ...(item.endAt && { endAt: new Date(item.endAt) }),
     ...(item.image && { image: item.image }),
     ...(item.cpu && { cpu: amount(item.cpu) }),
     ...(item.memory && { memory: Math.floor(amount(item.memory) / mib) }),

@@ -32,7 +32,11 @@ const pollSeconds = 2;
 /** @param {Info} info @returns {Snapshot} */
 function snapshotOf({ id, name, bytes, origin, image, createdAt, expiresAt }) {
   return {
-    id, size: bytes, session: origin.sessionID, image, createdAt: new Date(createdAt),
+    id,
+    size: bytes,
+    session: origin.sessionID,
+    image,
+    createdAt: new Date(createdAt),
     ...(name && { name }),
     ...(expiresAt && { expiresAt: new Date(expiresAt) }),
   };

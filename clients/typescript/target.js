@@ -10,7 +10,10 @@ import { optional } from "./gateway.js";
 const maxNamesLength = 32 << 20;
 // Windows refuses these names, or takes them for another folder, a device, or a part of another file.
 const windowsNames = [
-  /[^ -\uffff]|[<>:"|?*\\]/, /[. ]$/, /^.{256}/s, /^(con|prn|aux|nul|conin\$|conout\$|(com|lpt)[0-9¹²³]) *(\.|$)/i,
+  /[^ -\uffff]|[<>:"|?*\\]/,
+  /[. ]$/,
+  /^.{256}/s,
+  /^(con|prn|aux|nul|conin\$|conout\$|(com|lpt)[0-9¹²³]) *(\.|$)/i,
 ];
 // How a file system refuses a name, and how it refuses a link.
 const nameErrors = ["ENAMETOOLONG", "EINVAL", "EILSEQ"];

@@ -91,7 +91,13 @@ export async function download(front, path, local, { maxBytes, maxEntries, signa
 export async function describe(front, method, message) {
   const { entry } = await front.call(service + method, message);
   const type = entry.isSymlink ? "symlink" : (types[entry.type] ?? "other");
-  return { path: entry.path, type, size: Number(entry.size), mode: entry.mode.toString(8).padStart(4, "0"), modified: new Date(entry.modifiedTime) };
+  return {
+    path: entry.path,
+    type,
+    size: Number(entry.size),
+    mode: entry.mode.toString(8).padStart(4, "0"),
+    modified: new Date(entry.modifiedTime),
+  };
 }
 
 /** @param {Front} front @param {string} path */
@@ -115,7 +121,8 @@ export async function watch(front, path, recursive, onEvent) {
   await messages.next(); // It says that the folder is watched.
   const follow = async () => {
     for await (const { filesystem: event } of messages) {
-      if (event && !abort.signal.aborted) await onEvent({ name: event.name, type: event.type.replace("EVENT_TYPE_", "").toLowerCase() });
+      if (event && !abort.signal.aborted)
+        await onEvent({ name: event.name, type: event.type.replace("EVENT_TYPE_", "").toLowerCase() });
     }
   };
   const done = follow().catch((error) => {

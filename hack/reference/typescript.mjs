@@ -21,7 +21,10 @@ const comment = (item) => ts.displayPartsToString(item.getDocumentationComment(c
 /** Returns a declaration's type as it is written, on one line. @param {TS.Declaration | undefined} node */
 function typeOf(node) {
   const text = /** @type {TS.HasType} */ (node).type?.getText() ?? "";
-  return text.replace(/import\(.*?\)\./g, "").replace(/\s+/g, " ").replaceAll("; }", " }");
+  return text
+    .replace(/import\(.*?\)\./g, "")
+    .replace(/\s+/g, " ")
+    .replaceAll("; }", " }");
 }
 
 /** Returns the name and the type of a property or a parameter. @param {TS.Symbol} symbol */
@@ -57,7 +60,10 @@ function* call(callee, signature) {
   const wrapped = line.length > width ? `${callee}(\n  ${parameters.join(",\n  ")},\n)${returns}` : line;
   yield ["```ts", wrapped, "```"].join("\n");
   yield comment(signature);
-  yield signature.parameters.filter(comment).map((item) => `- \`${item.name}\`: ${comment(item)}`).join("\n");
+  yield signature.parameters
+    .filter(comment)
+    .map((item) => `- \`${item.name}\`: ${comment(item)}`)
+    .join("\n");
   const result = ts.getJSDocReturnTag(declaration)?.comment;
   if (result) yield `Result: ${ts.getTextOfJSDocComment(result)}`;
 
@@ -76,7 +82,10 @@ function* classSection(symbol) {
   yield `### ${symbol.name}`;
   yield comment(symbol);
   for (const signature of signaturesOf(symbol)) yield* call(`new ${symbol.name}`, signature);
-  yield table("Field", membersOf(symbol).filter((member) => !signaturesOf(member).length));
+  yield table(
+    "Field",
+    membersOf(symbol).filter((member) => !signaturesOf(member).length),
+  );
   const variable = symbol.name.replace(/^./, (first) => first.toLowerCase());
   const instance = sandboxMembers.includes(variable) ? `sandbox.${variable}` : variable;
   for (const method of membersOf(symbol).filter((member) => signaturesOf(member).length)) {
@@ -115,7 +124,10 @@ function group(title, belongs, section) {
   };
 }
 
-const sandboxMembers = exported.filter(({ name }) => name === "Sandbox").flatMap(membersOf).map(({ name }) => name);
+const sandboxMembers = exported
+  .filter(({ name }) => name === "Sandbox")
+  .flatMap(membersOf)
+  .map(({ name }) => name);
 const groups = [
   group("Classes", (symbol) => isClass(symbol) && !isError(symbol), classSection),
   group("Types", (symbol) => !isClass(symbol) && !isOptions(symbol), typeSection),

@@ -15,7 +15,11 @@ const actions = {
   async mcp(url) {
     const params = { name: "run_command", arguments: { command: "true" } };
     const headers = { Authorization: `Bearer ${process.env.OMNIA_SANDBOX_TOKEN}` };
-    const answer = await fetch(url, { method: "POST", headers, body: JSON.stringify({ jsonrpc: "2.0", id: 1, method: "tools/call", params }) });
+    const answer = await fetch(url, {
+      method: "POST",
+      headers,
+      body: JSON.stringify({ jsonrpc: "2.0", id: 1, method: "tools/call", params }),
+    });
     assert.match(await answer.text(), /"exit_code":0/);
   },
   interpreter: async () => (sandbox = await Interpreter.create()),

@@ -10,7 +10,9 @@ after(() => sandbox.kill());
 
 test("state, output and the last expression", async () => {
   const printed = [];
-  const first = await run("import os, sys; x = 20; print('é'); print('err', file=sys.stderr)", { onStdout: ({ line }) => printed.push(line) });
+  const first = await run("import os, sys; x = 20; print('é'); print('err', file=sys.stderr)", {
+    onStdout: ({ line }) => printed.push(line),
+  });
   assert.deepEqual([first.logs.stdout.join(""), first.logs.stderr.join(""), printed.join("")], ["é\n", "err\n", "é\n"]);
   assert.equal((await run("x + 22")).text, "42");
   assert.equal((await run("os.environ['OWN'] + os.environ['ONCE']", { envs: { ONCE: "!" } })).text, "value!");
@@ -36,7 +38,10 @@ test("a table is HTML, and a figure PNG", async () => {
   const table = await run("import pandas as pd; frame = pd.DataFrame({'a': [1, 2]}); frame");
   assert.match(table.results[0].html, /<table/);
   const figure = await run("import matplotlib.pyplot as plt; frame.plot(); plt.show()");
-  assert.deepEqual(figure.results.map(({ png }) => Buffer.from(png, "base64").toString("latin1", 1, 4)), ["PNG"]);
+  assert.deepEqual(
+    figure.results.map(({ png }) => Buffer.from(png, "base64").toString("latin1", 1, 4)),
+    ["PNG"],
+  );
 });
 
 test("a string has no quotes, a dict has json, and other types are in extra", async () => {
@@ -53,8 +58,11 @@ test("a table has data, unless that is too large", async () => {
     'z': [1.5, np.inf], 'when': pd.to_datetime(['2020-01-02', None]), 'n': pd.array([1, None], dtype='Int64'),
     'span': pd.to_timedelta([1, None], unit='D'), ('a', 1): ['x', None]})`);
   assert.deepEqual(Object.entries(table.results[0].data), [
-    ["z", [1.5, null]], ["when", ["2020-01-02T00:00:00", null]], ["n", [1, null]],
-    ["span", ["1 days 00:00:00", null]], ["('a', 1)", ["x", null]],
+    ["z", [1.5, null]],
+    ["when", ["2020-01-02T00:00:00", null]],
+    ["n", [1, null]],
+    ["span", ["1 days 00:00:00", null]],
+    ["('a', 1)", ["x", null]],
   ]);
   const large = await run("pd.DataFrame({'a': ['x' * 1000] * 100_000})");
   assert.equal(large.results[0].data, undefined);
@@ -77,7 +85,10 @@ test("contexts", async () => {
   assert.equal((await run("y")).error.name, "NameError");
   await sandbox.restartCodeContext(context);
   assert.equal((await run("y", { context })).error.name, "NameError");
-  assert.deepEqual((await sandbox.listCodeContexts()).map(({ id }) => id), ["default", context.id]);
+  assert.deepEqual(
+    (await sandbox.listCodeContexts()).map(({ id }) => id),
+    ["default", context.id],
+  );
   await sandbox.removeCodeContext(context);
   await assert.rejects(run("1", { context }), /no such context/);
 });
@@ -108,7 +119,8 @@ test("code says that its sandbox was killed", async () => {
 });
 
 test("a server of the event loop answers between calls", async () => {
-  const serve = "import asyncio\nserver = await asyncio.start_server(lambda _, w: w.write(b'hi\\n'), '127.0.0.1', 8123)";
+  const serve =
+    "import asyncio\nserver = await asyncio.start_server(lambda _, w: w.write(b'hi\\n'), '127.0.0.1', 8123)";
   assert.equal((await run(serve)).error, undefined);
   assert.equal((await sandbox.commands.run("head -n 1 </dev/tcp/127.0.0.1/8123")).stdout, "hi\n");
 });

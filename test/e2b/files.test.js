@@ -11,8 +11,15 @@ const { commands, files } = sandbox;
 after(() => sandbox.kill());
 
 test("a link has the resolved path and the mode of its target", async () => {
-  await commands.run("mkdir links; cd links; touch file; chmod 640 file; ln -s file near; ln -s near far; ln -s none dangling");
-  const described = (await files.list("links")).map(({ name, type, mode, symlinkTarget }) => [name, type, mode, symlinkTarget]);
+  await commands.run(
+    "mkdir links; cd links; touch file; chmod 640 file; ln -s file near; ln -s near far; ln -s none dangling",
+  );
+  const described = (await files.list("links")).map(({ name, type, mode, symlinkTarget }) => [
+    name,
+    type,
+    mode,
+    symlinkTarget,
+  ]);
   assert.deepEqual(described, [
     ["dangling", "symlink", 0, "/home/user/links/dangling"],
     ["far", "symlink", 0o640, "/home/user/links/file"],
@@ -39,10 +46,22 @@ test("a write outside the writable folders names them", async () => {
 
 test("metadata is written, listed, moved and replaced", async () => {
   const metadata = { author: "a b", "x_y.z": "1", empty: "" };
-  assert.deepEqual((await files.write("meta/a", "a", { metadata: { ...metadata, UPPER: "V" } })).metadata, { ...metadata, upper: "V" });
-  await files.writeFiles([{ path: "meta/a", data: "a" }, { path: "meta/b", data: "b" }], { metadata });
+  assert.deepEqual((await files.write("meta/a", "a", { metadata: { ...metadata, UPPER: "V" } })).metadata, {
+    ...metadata,
+    upper: "V",
+  });
+  await files.writeFiles(
+    [
+      { path: "meta/a", data: "a" },
+      { path: "meta/b", data: "b" },
+    ],
+    { metadata },
+  );
   await files.write("meta/c", "c", { metadata, gzip: true });
-  assert.deepEqual((await files.list("meta")).map((entry) => entry.metadata), [metadata, metadata, metadata]);
+  assert.deepEqual(
+    (await files.list("meta")).map((entry) => entry.metadata),
+    [metadata, metadata, metadata],
+  );
   assert.deepEqual((await files.rename("meta/b", "/tmp/b")).metadata, metadata);
 
   await assert.rejects(files.write("meta/a", "lost", { metadata: { large: "x".repeat(5000) } }), /the limit is 4096/);
@@ -61,13 +80,16 @@ test("a watcher follows a renamed folder, and describes entries", async () => {
   await files.write("watched/new/deep/b", "again", { metadata: { key: "value" } });
   await until("the write is reported", () => events.some(({ type }) => type === "write"));
   await watch.stop();
-  assert.deepEqual(events.map(({ type, name, entry }) => [type, name, entry?.type]), [
-    ["rename", "old", undefined],
-    ["create", "new", "dir"],
-    ["create", "new/a", "file"],
-    ["remove", "gone", undefined],
-    ["write", "new/deep/b", "file"],
-  ]);
+  assert.deepEqual(
+    events.map(({ type, name, entry }) => [type, name, entry?.type]),
+    [
+      ["rename", "old", undefined],
+      ["create", "new", "dir"],
+      ["create", "new/a", "file"],
+      ["remove", "gone", undefined],
+      ["write", "new/deep/b", "file"],
+    ],
+  );
   const { path, size, metadata } = events.at(-1).entry;
   assert.deepEqual([path, size, metadata], ["/home/user/watched/new/deep/b", 5, { key: "value" }]);
 });

@@ -22,7 +22,8 @@ const answers = async (port) => {
 /** Runs a command until its deadline. On a slow machine it tries longer ones, until the command has created a file. */
 async function runUntilDeadline(command, file) {
   for (let timeoutMs = 1000; ; timeoutMs *= 2) {
-    const handle = await commands.run(command, { background: true, timeoutMs })
+    const handle = await commands
+      .run(command, { background: true, timeoutMs })
       .catch((error) => assert.ok(error instanceof TimeoutError, error));
     if (!handle) continue;
     await assert.rejects(handle.wait(), TimeoutError);
@@ -54,7 +55,9 @@ test("a finished command is not waited for, and kill leaves its server running",
 });
 
 test("what a child writes after its command has ended is discarded", async () => {
-  const handle = await commands.run("mkfifo gate; (cat gate; echo late && : >wrote) & echo early", { background: true });
+  const handle = await commands.run("mkfifo gate; (cat gate; echo late && : >wrote) & echo early", {
+    background: true,
+  });
   assert.equal((await handle.wait()).stdout, "early\n");
   await commands.run("echo > gate");
   await until("the child has written", () => files.exists("wrote"));
@@ -62,7 +65,10 @@ test("what a child writes after its command has ended is discarded", async () =>
 });
 
 test("Python's output arrives while it runs", async () => {
-  const handle = await commands.run(`python3 -c 'import time; print("ready"); time.sleep(600)'`, { background: true, timeoutMs: 0 });
+  const handle = await commands.run(`python3 -c 'import time; print("ready"); time.sleep(600)'`, {
+    background: true,
+    timeoutMs: 0,
+  });
   await until("the line arrives", () => handle.stdout === "ready\n");
   await handle.kill();
 });
@@ -77,7 +83,12 @@ test("a command line of 140 kB runs, with its input and the image's PATH", async
 
 test("a terminal has the image's PATH", async () => {
   let screen = "";
-  const terminal = await pty.create({ cols: 500, rows: 24, timeoutMs: 0, onData: (data) => (screen += Buffer.from(data)) });
+  const terminal = await pty.create({
+    cols: 500,
+    rows: 24,
+    timeoutMs: 0,
+    onData: (data) => (screen += Buffer.from(data)),
+  });
   await pty.sendInput(terminal.pid, Buffer.from("echo $PATH\n"));
   await until("the terminal shows it", () => screen.includes("/.cargo/bin"));
   await terminal.kill();

@@ -9,7 +9,8 @@ import { until } from "./support.js";
 
 const kubectl = (command) => execSync(`kubectl ${command} -n $NS`, { encoding: "utf8", stdio: "pipe" });
 const newKey = (flags) => kubectl(`sandbox key create ${flags}`).match(/e2b_\w+/)[0];
-const statusWith = async (key) => (await fetch(`${process.env.E2B_API_URL}/v2/sandboxes`, { headers: { "X-API-Key": key } })).status;
+const statusWith = async (key) =>
+  (await fetch(`${process.env.E2B_API_URL}/v2/sandboxes`, { headers: { "X-API-Key": key } })).status;
 const noneIsLeft = () => until("no claim is left", () => kubectl("get sbclaim -o name") === "");
 const ownKey = { headers: { "X-API-Key": process.env.E2B_API_KEY } };
 const stranger = { apiKey: process.env.STRANGERS_KEY };
@@ -18,7 +19,8 @@ const patient = { requestTimeoutMs: 120_000 };
 test("a wrong, expired or revoked key is 401", async () => {
   // A key begins with its secret, and ends with the name of its runtime.
   const changed = (digit) => process.env.E2B_API_KEY.replace(digit, (old) => (old === "0" ? "1" : "0"));
-  for (const apiKey of [changed(/(?<=^e2b_)./), changed(/.$/), "e2b_00"]) await assert.rejects(Sandbox.create({ apiKey }), AuthenticationError);
+  for (const apiKey of [changed(/(?<=^e2b_)./), changed(/.$/), "e2b_00"])
+    await assert.rejects(Sandbox.create({ apiKey }), AuthenticationError);
 
   const [expiring, revoked] = [newKey("--expires 2s"), newKey("--name revoked")];
   assert.equal(await statusWith(revoked), 200);
@@ -31,7 +33,10 @@ test("a restriction is never ignored", async () => {
   const onlyOneRange = { allowOut: ["192.0.2.0/24"], denyOut: ["0.0.0.0/0"] };
   await assert.rejects(Sandbox.create({ ...stranger, network: onlyOneRange }), /192.0.2.0.24.*DNS name/);
   await assert.rejects(Sandbox.create({ ...stranger, network: { denyOut: ["192.0.2.0/24"] } }), /Connection/);
-  await assert.rejects(Sandbox.create({ network: { maskRequestHost: "example.com" } }), /network.maskRequestHost is not supported/);
+  await assert.rejects(
+    Sandbox.create({ network: { maskRequestHost: "example.com" } }),
+    /network.maskRequestHost is not supported/,
+  );
 });
 
 test("a create that times out leaves no sandbox", async () => {
@@ -47,10 +52,15 @@ test("one sandbox", async (t) => {
   const sandbox = await Sandbox.create(options);
   const { sandboxId } = sandbox;
 
-  await t.test("a repeated create finds it", async () => assert.equal((await Sandbox.create(options)).sandboxId, sandboxId));
+  await t.test("a repeated create finds it", async () =>
+    assert.equal((await Sandbox.create(options)).sandboxId, sandboxId),
+  );
 
   await t.test("a full runtime is 429 with the limit", async () => {
-    await assert.rejects(Sandbox.create({ retries: 0 }), (error) => error instanceof RateLimitError && /\b1\b/.test(error.message));
+    await assert.rejects(
+      Sandbox.create({ retries: 0 }),
+      (error) => error instanceof RateLimitError && /\b1\b/.test(error.message),
+    );
   });
 
   await t.test("for another tenant it is 404", async () => {
@@ -86,14 +96,20 @@ test("a connect that is refused leaves the sandbox paused", async () => {
   await paused.files.write("kept", "work");
   await paused.pause();
   let other;
-  await until("its slot is free", async () => (other = await Sandbox.create({ ...patient, retries: 0 }).catch(() => {})));
+  await until(
+    "its slot is free",
+    async () => (other = await Sandbox.create({ ...patient, retries: 0 }).catch(() => {})),
+  );
 
   await assert.rejects(paused.connect({ timeoutMs: 60_000, retries: 0 }), RateLimitError);
   await other.kill();
 
   assert.equal((await paused.getInfo()).state, "paused");
   const listed = await (await fetch(`${process.env.E2B_API_URL}/v2/sandboxes?template=base`, ownKey)).json();
-  assert.deepEqual(listed.map(({ sandboxID }) => sandboxID), [paused.sandboxId]);
+  assert.deepEqual(
+    listed.map(({ sandboxID }) => sandboxID),
+    [paused.sandboxId],
+  );
   await until("it resumes", () => paused.connect({ ...patient, retries: 0 }).catch(() => {}));
   assert.equal(await paused.files.read("kept"), "work");
   await paused.setTimeout(1000); // now that a caller has it, it ends like any other

@@ -12,7 +12,12 @@ const { Sandbox, CommandExitError, NotFoundError, TimeoutError, Template, Volume
 const testNewest = process.env.SDK ? () => {} : test; // for methods that the older version lacks
 
 const metadata = { suite: "sdk", odd: "a&b=c %/é" };
-const sandbox = await Sandbox.create({ envs: { OWN: "value" }, metadata, timeoutMs: 900_000, requestTimeoutMs: 120_000 });
+const sandbox = await Sandbox.create({
+  envs: { OWN: "value" },
+  metadata,
+  timeoutMs: 900_000,
+  requestTimeoutMs: 120_000,
+});
 const { commands, files, pty, git, sandboxId } = sandbox;
 const prints = async (command, options) => (await commands.run(command, options)).stdout.trim();
 const listed = async (query) => (await Sandbox.list({ query }).nextItems()).map((info) => info.sandboxId);
@@ -24,8 +29,14 @@ test("commands.run", async () => {
   assert.equal(await prints("echo $(whoami) $HOME $PWD $OWN"), "user /home/user /home/user value");
   assert.equal(await prints("echo $PWD $OWN", { cwd: "/tmp", envs: { OWN: "other" }, user: "user" }), "/tmp other");
   const pieces = [];
-  const failing = commands.run("echo out; echo err >&2; exit 3", { onStdout: (text) => pieces.push(text), onStderr: (text) => pieces.push(text) });
-  await assert.rejects(failing, (error) => error instanceof CommandExitError && error.exitCode === 3 && error.stderr === "err\n");
+  const failing = commands.run("echo out; echo err >&2; exit 3", {
+    onStdout: (text) => pieces.push(text),
+    onStderr: (text) => pieces.push(text),
+  });
+  await assert.rejects(
+    failing,
+    (error) => error instanceof CommandExitError && error.exitCode === 3 && error.stderr === "err\n",
+  );
   assert.deepEqual(pieces.sort(), ["err\n", "out\n"]);
   await assert.rejects(commands.run("sleep 60", { timeoutMs: 300 }), TimeoutError);
   await assert.rejects(commands.run("true", { user: "root" }), /runs everything as user/);
@@ -83,8 +94,14 @@ test("files.write, writeFiles and read", async () => {
   await files.write("dir/large", new Blob([large]));
   await files.write("dir/zipped", "zipped", { gzip: true });
   await files.write("dir/streamed", new Blob(["streamed"]).stream(), { useOctetStream: true });
-  await files.writeFiles([{ path: "dir/sub/a", data: "a" }, { path: "~/dir/sub/b", data: "" }]);
-  assert.deepEqual(await Promise.all(["text", "zipped", "streamed", "sub/a", "sub/b"].map((name) => files.read(`dir/${name}`))), ["é", "zipped", "streamed", "a", ""]);
+  await files.writeFiles([
+    { path: "dir/sub/a", data: "a" },
+    { path: "~/dir/sub/b", data: "" },
+  ]);
+  assert.deepEqual(
+    await Promise.all(["text", "zipped", "streamed", "sub/a", "sub/b"].map((name) => files.read(`dir/${name}`))),
+    ["é", "zipped", "streamed", "a", ""],
+  );
   assert.ok(large.equals(await files.read("dir/large", { format: "bytes" })));
   assert.equal((await files.read("dir/large", { format: "blob" })).size, large.length);
   assert.equal(await new Response(await files.read("dir/text", { format: "stream" })).text(), "é");
@@ -95,7 +112,10 @@ test("files.makeDir, rename, list, getInfo, exists and remove", async () => {
   assert.deepEqual([await files.makeDir("tree/deep"), await files.makeDir("tree/deep")], [true, false]);
   await files.write("/tmp/a", "abc");
   assert.equal((await files.rename("/tmp/a", "tree/deep/b")).name, "b");
-  assert.deepEqual((await files.list("tree", { depth: 2 })).map(({ name, type }) => `${name} ${type}`), ["deep dir", "b file"]);
+  assert.deepEqual(
+    (await files.list("tree", { depth: 2 })).map(({ name, type }) => `${name} ${type}`),
+    ["deep dir", "b file"],
+  );
   const { size, owner, permissions, modifiedTime } = await files.getInfo("tree/deep/b");
   assert.deepEqual([size, owner, permissions, modifiedTime instanceof Date], [3, "user", "-rw-r--r--", true]);
   await files.remove("tree");
@@ -105,7 +125,9 @@ test("files.makeDir, rename, list, getInfo, exists and remove", async () => {
 test("files.watchDir", async () => {
   const events = [];
   await files.makeDir("watched/deep");
-  const watch = await files.watchDir("watched", ({ name, type }) => events.push(`${type} ${name}`), { recursive: true });
+  const watch = await files.watchDir("watched", ({ name, type }) => events.push(`${type} ${name}`), {
+    recursive: true,
+  });
   await files.write("watched/deep/a", "a");
   await until("the change is reported", () => events.includes("write deep/a"));
   await watch.stop();
@@ -146,7 +168,10 @@ test("getHost leads to a port, with the traffic token", async () => {
 test("getInfo, list, setTimeout and connect", async () => {
   const endsIn = async () => ((await Sandbox.getInfo(sandboxId)).endAt - Date.now()) / 1000;
   const info = await sandbox.getInfo();
-  assert.deepEqual([info.sandboxId, info.state, info.templateId, info.metadata, info.cpuCount], [sandboxId, "running", "shell", metadata, 1]);
+  assert.deepEqual(
+    [info.sandboxId, info.state, info.templateId, info.metadata, info.cpuCount],
+    [sandboxId, "running", "shell", metadata, 1],
+  );
   assert.deepEqual(await listed({ metadata, state: ["running"] }), [sandboxId]);
   assert.deepEqual(await listed({ metadata: { suite: "none" } }), []);
   assert.deepEqual(await listed({ metadata, state: ["paused"] }), []);
@@ -179,7 +204,10 @@ test("what is not supported says what to use", async () => {
   await assert.rejects(Sandbox.create("unknown"), /unknown/);
   for (const url of [await sandbox.downloadUrl("a"), await sandbox.uploadUrl("a")]) {
     const { pathname, search } = new URL(url);
-    assert.match(await (await fetch(process.env.E2B_SANDBOX_URL + pathname + search)).text(), /use files.read and files.write/);
+    assert.match(
+      await (await fetch(process.env.E2B_SANDBOX_URL + pathname + search)).text(),
+      /use files.read and files.write/,
+    );
   }
 });
 

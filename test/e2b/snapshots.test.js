@@ -22,9 +22,12 @@ test("forks have the files and settings of their source, and diverge", async (t)
   const forks = results.filter((result) => result instanceof Sandbox);
   t.after(() => Promise.all(forks.map((fork) => fork.kill())));
   assert.equal(forks.length, 2, String(results));
-  assert.ok(results.some((result) => result instanceof RateLimitError), "the third is beyond the runtime's limit");
+  assert.ok(
+    results.some((result) => result instanceof RateLimitError),
+    "the third is beyond the runtime's limit",
+  );
   for (const fork of forks) {
-    await prints(fork, "echo \" $E2B_SANDBOX_ID\" >> state");
+    await prints(fork, 'echo " $E2B_SANDBOX_ID" >> state');
     const info = await fork.getInfo();
     assert.deepEqual(info.metadata, { suite: "snapshots" });
     assert.ok(Math.abs(info.endAt - Date.now() - 3_600_000) < 120_000, `it ends at ${info.endAt}`);
@@ -94,7 +97,10 @@ test("a snapshot", async (t) => {
   });
 
   await t.test("starts a sandbox, which outlives it", async (t) => {
-    for (const [template, state] of [[unnamed.snapshotId, "first"], ["prepared", "second"]]) {
+    for (const [template, state] of [
+      [unnamed.snapshotId, "first"],
+      ["prepared", "second"],
+    ]) {
       // The SDK retries while the runtime is still full of sandboxes that are ending.
       const copy = await Sandbox.create(template, { ...patient, retries: 20, envs: { NEW: "new" } });
       t.after(() => copy.kill());

@@ -38,7 +38,13 @@ test("a template has its files, and its start command is ready at each create", 
   assert.ok(log.includes('say "hi"'), log.join("\n"));
   const files = "find texts -type f | sort; stat -c '%U %a' b.md; stat -c %U texts/a.txt";
   assert.deepEqual((await printedIn(info.templateId, `cat built started; echo "[$WORD]"; ${files}`)).split("\n"), [
-    'say "hi"', 'say "hi"', "[]", "texts/a.txt", "texts/deep/c.txt", "root 604", "user",
+    'say "hi"',
+    'say "hi"',
+    "[]",
+    "texts/a.txt",
+    "texts/deep/c.txt",
+    "root 604",
+    "user",
   ]);
 
   await Template.build(Template().fromTemplate("app").runCmd("test ! -e started && echo more >more"), "derived");
@@ -71,7 +77,10 @@ test("a failure names its step", async () => {
   const log = [];
   const failing = Template().fromBaseImage().runCmd("seq 50000").runCmd("echo why; exit 3");
   const building = Template.build(failing, "failing", { onBuildLogs: (entry) => log.push(entry.message) });
-  await assert.rejects(building, (error) => error instanceof BuildError && /step 2 .* exited with 3/.test(error.message));
+  await assert.rejects(
+    building,
+    (error) => error instanceof BuildError && /step 2 .* exited with 3/.test(error.message),
+  );
   assert.equal(log.filter((line) => line === "why").length, 1);
 
   await Template.build(Template().fromBaseImage().setStartCmd("echo broken; exit 4", "false"), "broken");

@@ -12,10 +12,24 @@ import { Response } from "../response.js";
 
 function entry(name, { type = "0", target = "", size = 0, mode = 0o644 } = {}) {
   const block = Buffer.alloc(512);
-  for (const [offset, text] of [[0, name], [100, mode.toString(8)], [124, size.toString(8)], [148, " ".repeat(8)], [156, type], [157, target], [257, "ustar"]]) {
+  for (const [offset, text] of [
+    [0, name],
+    [100, mode.toString(8)],
+    [124, size.toString(8)],
+    [148, " ".repeat(8)],
+    [156, type],
+    [157, target],
+    [257, "ustar"],
+  ]) {
     block.write(text, offset);
   }
-  block.write(block.reduce((sum, byte) => sum + byte).toString(8).padStart(6, "0") + "\0", 148);
+  block.write(
+    block
+      .reduce((sum, byte) => sum + byte)
+      .toString(8)
+      .padStart(6, "0") + "\0",
+    148,
+  );
   return block;
 }
 const link = (name, target) => entry(name, { type: "2", target });
@@ -61,7 +75,13 @@ for (const [name, [reason, ...entries]] of Object.entries({
 }
 
 test("leaves out links that lead outside", async (t) => {
-  const skipped = await place(t).extract(folder("a"), link("a/top", ".."), link("a/out", "../.."), link("chain", "a/top/.."), link("absolute", "/etc"));
+  const skipped = await place(t).extract(
+    folder("a"),
+    link("a/top", ".."),
+    link("a/out", "../.."),
+    link("chain", "a/top/.."),
+    link("absolute", "/etc"),
+  );
   assert.deepEqual(skipped, ["a/out", "chain", "absolute"]);
 });
 
@@ -92,8 +112,14 @@ test("a folder keeps unusual names and its times, however the archive is cut int
   const archive = await buffer(pack(`${root}/source`));
   assert.deepEqual(await receive([...archive].map((byte) => Buffer.of(byte))), []);
 
-  assert.deepEqual(files.map((name) => fs.readFileSync(`${target}/${name}`, "utf8")), files);
-  assert.deepEqual(names.map((name) => fs.statSync(`${target}/${name}`).mtime), names.map(timeOf));
+  assert.deepEqual(
+    files.map((name) => fs.readFileSync(`${target}/${name}`, "utf8")),
+    files,
+  );
+  assert.deepEqual(
+    names.map((name) => fs.statSync(`${target}/${name}`).mtime),
+    names.map(timeOf),
+  );
   assert.equal(fs.readlinkSync(`${target}/link`), files[0]);
 });
 
@@ -123,10 +149,14 @@ test("skips a name that is too long, with all below it", async (t) => {
   const { target, receive } = place(t);
   const [long, deep] = ["f".repeat(300), "d".repeat(300)];
   const skipped = await receive([
-    extended("path", long), file("long", "content"),
-    extended("path", deep), folder("deep"),
-    extended("path", `${deep}/below`), file("below", "content"),
-    file("next", "kept"), end,
+    extended("path", long),
+    file("long", "content"),
+    extended("path", deep),
+    folder("deep"),
+    extended("path", `${deep}/below`),
+    file("below", "content"),
+    file("next", "kept"),
+    end,
   ]);
   assert.deepEqual(skipped, [long, deep, `${deep}/below`]);
   assert.deepEqual([fs.readdirSync(target), fs.readFileSync(`${target}/next`, "utf8")], [["next"], "kept"]);
@@ -162,12 +192,23 @@ test("skips a name that the file system takes for one of this download, but repl
   }
   await receive([file("readme", "older"), end]);
   const skipped = await receive([
-    file("README", "first"), file("readme", "second"), link("ReadMe", "other"),
-    folder("Src"), file("Src/a", "first"), folder("src"), file("src/a", "second"),
-    link("Here", "."), folder("here"), file("here/readme", "second"), end,
+    file("README", "first"),
+    file("readme", "second"),
+    link("ReadMe", "other"),
+    folder("Src"),
+    file("Src/a", "first"),
+    folder("src"),
+    file("src/a", "second"),
+    link("Here", "."),
+    folder("here"),
+    file("here/readme", "second"),
+    end,
   ]);
   assert.deepEqual(skipped, ["readme", "ReadMe", "src", "src/a", "here", "here/readme"]);
-  assert.deepEqual(["readme", "src/a"].map((name) => fs.readFileSync(`${target}/${name}`, "utf8")), ["first", "first"]);
+  assert.deepEqual(
+    ["readme", "src/a"].map((name) => fs.readFileSync(`${target}/${name}`, "utf8")),
+    ["first", "first"],
+  );
 });
 
 test("a name that only the rename refuses is skipped, and leaves nothing behind", async (t) => {
@@ -176,7 +217,11 @@ test("a name that only the rename refuses is skipped, and leaves nothing behind"
   assert.deepEqual([await receive([file("a", "x"), link("b", "a"), end]), fs.readdirSync(target)], [["a", "b"], []]);
 });
 
-for (const [method, code] of [["writeFileSync", "ENOSPC"], ["openSync", "EACCES"], ["openSync", "EPERM"]]) {
+for (const [method, code] of [
+  ["writeFileSync", "ENOSPC"],
+  ["openSync", "EACCES"],
+  ["openSync", "EPERM"],
+]) {
   test(`${code} is an error`, async (t) => {
     const { receive } = place(t);
     t.mock.method(fs, method, failWith(code));

@@ -38,7 +38,11 @@ function onlyProgram(t, name, script) {
 
 /** Waits until nothing listens at a URL. */
 async function untilClosed(address) {
-  const isOpen = () => fetch(address).then((response) => response.arrayBuffer(), () => false);
+  const isOpen = () =>
+    fetch(address).then(
+      (response) => response.arrayBuffer(),
+      () => false,
+    );
   while (await isOpen()) await sleep(20);
 }
 

@@ -10,18 +10,25 @@ import { Client, Sandbox } from "omnia-sandboxes";
 const choices = { image: "registry.example.com/a:1", cpu: 1.5, memory: 2048, disk: "0.5Gi", network: false };
 const confirmed = { image: "registry.example.com/a:1", cpu: "1500m", memory: "2Gi", disk: "512Mi", noNetwork: true };
 
-const ok = (body = {}) => (response) => response.setHeader("Content-Type", "application/json").end(JSON.stringify(body));
-const refusal = (code, reason, message = "refused") => (response) => {
-  response.writeHead(code, { "Omnia-Reason": reason }).end(JSON.stringify({ code, message }));
-};
-const events = (messages, last = {}) => (response) => {
-  for (const message of [...messages.map((event) => ({ event })), last]) {
-    const json = JSON.stringify(message);
-    response.write(Buffer.of(message === last ? 2 : 0, 0, 0, 0, json.length));
-    response.write(json);
-  }
-  response.end();
-};
+const ok =
+  (body = {}) =>
+  (response) =>
+    response.setHeader("Content-Type", "application/json").end(JSON.stringify(body));
+const refusal =
+  (code, reason, message = "refused") =>
+  (response) => {
+    response.writeHead(code, { "Omnia-Reason": reason }).end(JSON.stringify({ code, message }));
+  };
+const events =
+  (messages, last = {}) =>
+  (response) => {
+    for (const message of [...messages.map((event) => ({ event })), last]) {
+      const json = JSON.stringify(message);
+      response.write(Buffer.of(message === last ? 2 : 0, 0, 0, 0, json.length));
+      response.write(json);
+    }
+    response.end();
+  };
 const noRoute = (response) => response.writeHead(404).end();
 const unknownField = refusal(400, "BadRequest", 'reading the body: json: unknown field "waitSeconds"');
 const start = { start: { pid: 2 } };
@@ -52,13 +59,22 @@ const bodies = () => requests.map(({ body }) => JSON.parse(body));
 
 test("a wrong option is named before any request", async () => {
   const wrong = {
-    image: ["", "a b", 1], cpu: [0, -1, "two", "0.1m", true, NaN, Infinity], network: ["none", null],
-    memory: [0, "2GB", "512", "512m", " 1Gi", "1e999999999"], disk: ["-1Gi", 0.5, null], sharedMemory: ["64"],
-    failOnLoss: ["yes"], onProgress: ["log"], hosts: ["example.com", [1], null],
+    image: ["", "a b", 1],
+    cpu: [0, -1, "two", "0.1m", true, NaN, Infinity],
+    network: ["none", null],
+    memory: [0, "2GB", "512", "512m", " 1Gi", "1e999999999"],
+    disk: ["-1Gi", 0.5, null],
+    sharedMemory: ["64"],
+    failOnLoss: ["yes"],
+    onProgress: ["log"],
+    hosts: ["example.com", [1], null],
   };
   for (const [option, values] of Object.entries(wrong)) {
     for (const value of values) {
-      await assert.rejects(create({ [option]: value }), { name: "TypeError", message: RegExp(`^${option} is .*: give`) });
+      await assert.rejects(create({ [option]: value }), {
+        name: "TypeError",
+        message: RegExp(`^${option} is .*: give`),
+      });
       assert.deepEqual(routes(), []);
     }
   }
@@ -141,12 +157,18 @@ test("it waits through a full queue and the death of a gateway", async () => {
   const options = { metadata: { a: "b" }, timeout: Infinity, onProgress: (text) => heard.push(text) };
   await create(options, refusal(429, "MaxWaiting", "full"), breakOff, refusal(503, "NotReady", "pulling; call again"));
   assert.deepEqual([heard[0], heard[2]], ["full", "pulling"]);
-  assert.deepEqual(bodies().map((body) => body.waitSeconds), [2, 10, 10, 10]);
+  assert.deepEqual(
+    bodies().map((body) => body.waitSeconds),
+    [2, 10, 10, 10],
+  );
   assert.equal(new Set(requests.map(({ url }) => url)).size, 1);
 });
 
 test("a timeout says what the sandbox waited for", async () => {
-  for (const [name, code, reason] of [["Limit", 429, "MaxWaiting"], ["NotReady", 503, "NotReady"]]) {
+  for (const [name, code, reason] of [
+    ["Limit", 429, "MaxWaiting"],
+    ["NotReady", 503, "NotReady"],
+  ]) {
     const creating = create({ timeout: 1, session: "s" }, refusal(code, reason, "why"), () => {});
     await assert.rejects(creating, { name, message: /1 seconds: why/ });
   }
@@ -161,7 +183,10 @@ test("refusals have their types", async () => {
 
 test("a cancelled create ends its sandbox", async () => {
   const abort = new AbortController();
-  await assert.rejects(create({ signal: abort.signal }, () => abort.abort()), { name: "AbortError" });
+  await assert.rejects(
+    create({ signal: abort.signal }, () => abort.abort()),
+    { name: "AbortError" },
+  );
   assert.deepEqual(routes(), ["/api/acquire", "/api/end", "/api/end"]);
 });
 
@@ -185,7 +210,10 @@ test("a user is sent only if it is confirmed", async () => {
     script(ok({ token: "t", info }), events([start, end]), events([start, end]));
     await commands.run("true", { user });
     await commands.run("true");
-    assert.deepEqual(requests.slice(1).map(({ url }) => url.split("?")[1] ?? ""), ["username=app", ""]);
+    assert.deepEqual(
+      requests.slice(1).map(({ url }) => url.split("?")[1] ?? ""),
+      ["username=app", ""],
+    );
   }
   for (const answer of [ok({ info: { user: "other" } }), ok({ token: "t" }), noRoute, refusal(422, "NoToolServer")]) {
     for (const action of [(s) => s.commands.run("true", { user }), (s) => s.files.read("a", { user })]) {

@@ -5,12 +5,19 @@ import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
 
-const namesIn = (folder, ending) => fs.readdirSync(folder).filter((name) => name.endsWith(ending)).map((name) => `${folder}/${name}`);
+const namesIn = (folder, ending) =>
+  fs
+    .readdirSync(folder)
+    .filter((name) => name.endsWith(ending))
+    .map((name) => `${folder}/${name}`);
 
 test("the package for git URLs has the same files and dependencies", () => {
   const own = JSON.parse(fs.readFileSync("package.json"));
   const root = JSON.parse(fs.readFileSync("../../package.json"));
-  assert.deepEqual(root.files.map((pattern) => pattern.replace("clients/typescript/", "")), ["package.json", ...own.files]);
+  assert.deepEqual(
+    root.files.map((pattern) => pattern.replace("clients/typescript/", "")),
+    ["package.json", ...own.files],
+  );
   assert.deepEqual(root.dependencies, own.dependencies);
 });
 

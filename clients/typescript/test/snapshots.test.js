@@ -8,9 +8,11 @@ import { after, beforeEach, test } from "node:test";
 import { Client, Sandbox } from "omnia-sandboxes";
 
 const ok = (body) => (response) => response.setHeader("Content-Type", "application/json").end(JSON.stringify(body));
-const refusal = (code, reason, message = "refused") => (response) => {
-  response.writeHead(code, { "Omnia-Reason": reason }).end(JSON.stringify({ code, message }));
-};
+const refusal =
+  (code, reason, message = "refused") =>
+  (response) => {
+    response.writeHead(code, { "Omnia-Reason": reason }).end(JSON.stringify({ code, message }));
+  };
 const noRoute = (response) => response.writeHead(404).end();
 const hang = () => {};
 
@@ -20,7 +22,10 @@ const item = { id: "snap-1", phase: "Ready", origin, image: "debian", bytes: 3 <
 const snapshot = (fields) => ok({ ...item, ...fields });
 const confirmed = ok({ token: "t", settings: { snapshot: "snap-1" } });
 const defaults = {
-  snapshot: ok(item), acquire: confirmed, info: confirmed, "delete-snapshot": ok({ deleted: true }),
+  snapshot: ok(item),
+  acquire: confirmed,
+  info: confirmed,
+  "delete-snapshot": ok({ deleted: true }),
   health: (response) => response.writeHead(204, { "Omnia-Boot-Id": "first" }).end(),
 };
 
@@ -47,7 +52,10 @@ function script(next = {}) {
 
 const actions = () => requests.map(({ action }) => action);
 const sent = (wanted) => requests.filter(({ action }) => action === wanted);
-const paths = (action) => sent(action).map(({ url }) => url.split("/team/")[1]).sort();
+const paths = (action) =>
+  sent(action)
+    .map(({ url }) => url.split("/team/")[1])
+    .sort();
 const bodies = (action) => sent(action).map(({ body }) => JSON.parse(body));
 
 test("a wrong argument is named before any request", async () => {
@@ -75,7 +83,12 @@ test("a snapshot repeats one request, and reports the progress", async () => {
   const running = snapshot({ phase: "Running", reason: "Archiving", bytes: 1 << 19 });
   script({ snapshot: [breakOff, refusal(409, "NotBound", "restoring"), running, snapshot({ name: "base" })] });
   assert.deepEqual(await source.snapshot("base", { keep: true, onProgress: (text) => heard.push(text) }), {
-    id: "snap-1", name: "base", size: 3 << 20, session: "source", image: "debian", createdAt: new Date(createdAt),
+    id: "snap-1",
+    name: "base",
+    size: 3 << 20,
+    session: "source",
+    image: "debian",
+    createdAt: new Date(createdAt),
   });
   assert.deepEqual(heard.slice(1), ["restoring", "Archiving: 0.5 MiB stored"]);
   const [first] = bodies("snapshot");
@@ -91,7 +104,10 @@ test("a failed snapshot throws its reason, and is deleted", async () => {
 });
 
 test("a refusal is final", async () => {
-  for (const [reason, answer] of [["Unsupported", noRoute], ["MaxSnapshots", refusal(403, "MaxSnapshots")]]) {
+  for (const [reason, answer] of [
+    ["Unsupported", noRoute],
+    ["MaxSnapshots", refusal(403, "MaxSnapshots")],
+  ]) {
     for (const method of ["snapshot", "fork"]) {
       script({ snapshot: [answer] });
       await assert.rejects(source[method](), { reason });
@@ -101,7 +117,10 @@ test("a refusal is final", async () => {
 });
 
 test("a cancelled snapshot is deleted, unless it has already taken over its name", async () => {
-  for (const [phase, deletions] of [["Running", 2], ["Ready", 0]]) {
+  for (const [phase, deletions] of [
+    ["Running", 2],
+    ["Ready", 0],
+  ]) {
     const abort = new AbortController();
     script({ snapshot: [() => abort.abort(), snapshot({ phase, name: "base" })] });
     await assert.rejects(source.snapshot("base", { signal: abort.signal }), { name: "AbortError" });
@@ -115,8 +134,14 @@ test("listSnapshots reads all pages, and deleteSnapshot takes the ID of a snapsh
   const second = { ...item, id: "snap-2", name: "base", expiresAt: "2026-01-09T03:00:00Z" };
   script({ snapshots: [ok({ items: [item], continue: "next" }), ok({ items: [second] })] });
   const listed = await Sandbox.listSnapshots("agent", { client });
-  assert.deepEqual(listed.map(({ id }) => id), ["snap-1", "snap-2"]);
-  assert.deepEqual(listed.map(({ expiresAt }) => expiresAt), [undefined, new Date(second.expiresAt)]);
+  assert.deepEqual(
+    listed.map(({ id }) => id),
+    ["snap-1", "snap-2"],
+  );
+  assert.deepEqual(
+    listed.map(({ expiresAt }) => expiresAt),
+    [undefined, new Date(second.expiresAt)],
+  );
   assert.deepEqual(bodies("snapshots"), [{}, { continue: "next" }]);
   assert.equal(await Sandbox.deleteSnapshot("agent", listed[1], { client }), true);
   assert.deepEqual(bodies("delete-snapshot"), [{ snapshot: "snap-2" }]);
@@ -174,7 +199,8 @@ test("forks share one snapshot, which is then deleted", async () => {
 test("a fork has the time that its source has left", async () => {
   const times = { keepUntil: "2026-01-02T03:01:00Z", endAt: "2026-01-02T04:00:00Z" };
   for (const [info, options, expected] of [
-    [times, {}, [60, 3600]], [times, { keepFor: 0, endAfter: 5 }, [0, 5]],
+    [times, {}, [60, 3600]],
+    [times, { keepFor: 0, endAfter: 5 }, [0, 5]],
     [{ keepUntil: "2026-01-02T02:00:00Z" }, {}, [undefined, undefined]],
   ]) {
     script({ info: [ok(info)] });
@@ -196,10 +222,16 @@ test("a fork inherits failOnLoss, with which no snapshot is taken after a restar
 
 test("a fork that fails or is cancelled leaves nothing", async () => {
   const abort = new AbortController();
-  for (const [name, last] of [["Limit", refusal(403, "MaxConcurrent")], ["AbortError", () => abort.abort()]]) {
+  for (const [name, last] of [
+    ["Limit", refusal(403, "MaxConcurrent")],
+    ["AbortError", () => abort.abort()],
+  ]) {
     script({ acquire: [confirmed, hang, last] });
     await assert.rejects(source.fork(3, { signal: abort.signal }), { name });
-    assert.deepEqual(paths("end"), paths("acquire").flatMap((path) => [path, path]));
+    assert.deepEqual(
+      paths("end"),
+      paths("acquire").flatMap((path) => [path, path]),
+    );
     assert.deepEqual(bodies("delete-snapshot"), [{ snapshot: "snap-1" }]);
   }
 });
@@ -243,10 +275,17 @@ test("the wait for a decision outlasts a successor and an outage", async () => {
 
 test("a group that fails in a named session is ended, unless a member may have existed before", async () => {
   const absent = refusal(410, "SandboxEnded");
-  for (const [info, ends] of [[[absent, absent], 4], [[absent, ok({})], 0], [[absent, refusal(403, "Forbidden")], 0]]) {
+  for (const [info, ends] of [
+    [[absent, absent], 4],
+    [[absent, ok({})], 0],
+    [[absent, refusal(403, "Forbidden")], 0],
+  ]) {
     const abort = new AbortController();
     const options = { client, session: "named", signal: abort.signal };
-    for (const [fail, name] of [[refusal(403, "Forbidden"), "Forbidden"], [() => abort.abort(), "AbortError"]]) {
+    for (const [fail, name] of [
+      [refusal(403, "Forbidden"), "Forbidden"],
+      [() => abort.abort(), "AbortError"],
+    ]) {
       script({ info: [...info], acquire: [hang, fail] });
       await assert.rejects(Sandbox.createGroup("agent", { app: {}, db: {} }, options), { name });
       assert.equal(sent("end").length, ends);

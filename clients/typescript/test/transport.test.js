@@ -19,12 +19,16 @@ function frame(message, flags = 0) {
   return Buffer.concat([header, json]);
 }
 
-const stream = (messages, last = {}) => (response) => {
-  response.end(Buffer.concat([...messages.map((message) => frame(message)), frame(last, 2)]));
-};
-const json = (body, status = 200, headers = {}) => (response) => {
-  response.writeHead(status, { "Content-Type": "application/json", ...headers }).end(JSON.stringify(body));
-};
+const stream =
+  (messages, last = {}) =>
+  (response) => {
+    response.end(Buffer.concat([...messages.map((message) => frame(message)), frame(last, 2)]));
+  };
+const json =
+  (body, status = 200, headers = {}) =>
+  (response) => {
+    response.writeHead(status, { "Content-Type": "application/json", ...headers }).end(JSON.stringify(body));
+  };
 const hangUp = (response) => response.socket.destroy();
 
 /** Returns a sandbox at a server that gives these answers first, and then the usual ones. */
@@ -152,7 +156,14 @@ test("an abort after the whole response has arrived rejects only the call", asyn
 
 test("options may be getters, and a missing path is not a name", async (t) => {
   const { sandbox, bodies, urls } = await serve(t);
-  await sandbox.commands.run("x", new (class { get cwd() { return "/safe"; } })());
+  await sandbox.commands.run(
+    "x",
+    new (class {
+      get cwd() {
+        return "/safe";
+      }
+    })(),
+  );
   assert.match(String(bodies[0]), /"cwd":"\/safe"/);
   await sandbox.files.write(undefined, "x");
   assert.doesNotMatch(urls.at(-1), /path/);
@@ -172,7 +183,10 @@ test("a command is given up two minutes after its timeout", async (t) => {
   answers.push((response) => response.write(Buffer.concat([frame(start), frame(output)])));
   const expire = () => deadlines().at(-1)[0]();
   await assert.rejects(sandbox.commands.run("x", { timeout: 5, onStdout: expire }), /Interrupted: .*timed out/);
-  assert.deepEqual(deadlines().map(([, ms]) => ms), [3_720_000, 125_000]);
+  assert.deepEqual(
+    deadlines().map(([, ms]) => ms),
+    [3_720_000, 125_000],
+  );
 });
 
 test("the fallback is chosen call by call, and never after the command has started", async (t) => {
@@ -197,7 +211,11 @@ test("a command with no timeout outlasts a broken connection", async (t) => {
 
 test("a tool server without errno still gives codes", async (t) => {
   const { sandbox, answers } = await serve(t);
-  for (const [status, code] of [[404, "ENOENT"], [403, "EACCES"], [400, undefined]]) {
+  for (const [status, code] of [
+    [404, "ENOENT"],
+    [403, "EACCES"],
+    [400, undefined],
+  ]) {
     answers.push(json({ code: status, message: "no" }, status));
     await assert.rejects(sandbox.files.read("a"), { name: "ToolError", reason: "ToolError", code });
   }

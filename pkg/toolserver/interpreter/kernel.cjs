@@ -106,7 +106,9 @@
     if (!/\b(import|export)\b/.test(code)) return code;
     const acorn = "internal/deps/acorn/acorn"; // Node's own parser
     const tree = load(`${acorn}/dist/acorn`).parse(code, {
-      ecmaVersion: "latest", allowImportExportEverywhere: true, allowAwaitOutsideFunction: true,
+      ecmaVersion: "latest",
+      allowImportExportEverywhere: true,
+      allowAwaitOutsideFunction: true,
     });
     let imports = "";
     /** @type {[number, number, string][]} */
@@ -215,7 +217,8 @@
     const deadline = Date.now() + callbackSeconds * 1000;
     const isBusy = () => running === call && pendingWork() > earlier;
     while (isBusy() && Date.now() < deadline) await sleep(5, null, { ref: false });
-    if (isBusy() && !request.e2b) { // Programs for E2B take anything on stderr for a failure.
+    if (isBusy() && !request.e2b) {
+      // Programs for E2B take anything on stderr for a failure.
       emit({ type: "stderr", text: "The code continues in the background. To get all its output, await it.\n" });
     }
     if (process.exitCode) throw failure("ExitStatus", String(process.exitCode));

@@ -21,7 +21,15 @@ async function create(t, options) {
 
 test("a sandbox has its settings until killAll ends it", async (t) => {
   const metadata = { run: "1" };
-  const sandbox = await create(t, { image, cpu: 0.5, memory: 1024, disk: "1.5Gi", network: false, endAfter: 86400, metadata });
+  const sandbox = await create(t, {
+    image,
+    cpu: 0.5,
+    memory: 1024,
+    disk: "1.5Gi",
+    network: false,
+    endAfter: 86400,
+    metadata,
+  });
   const info = await sandbox.getInfo();
   assert.deepEqual([info.image, info.cpu, info.memory, info.disk, info.network], [image, 0.5, 1024, 1536, false]);
   assert.equal((await sandbox.commands.run("id -u; pwd")).stdout, "0\n/app\n");
@@ -52,9 +60,19 @@ test("commands, terminals and files have a user", async (t) => {
   const folder = "/tmp/private";
   const file = `${folder}/file`;
   for (const [method, ...args] of [
-    ["read", file], ["write", file, ""], ["write", file, Readable.from(["a"])], ["upload", local, folder],
-    ["upload", `${local}/file`, file], ["download", file, `${local}/copy`], ["getInfo", file], ["makeDir", `${folder}/new`],
-    ["rename", file, "/tmp/moved"], ["watchDir", folder, () => {}], ["list", folder], ["exists", file], ["remove", file],
+    ["read", file],
+    ["write", file, ""],
+    ["write", file, Readable.from(["a"])],
+    ["upload", local, folder],
+    ["upload", `${local}/file`, file],
+    ["download", file, `${local}/copy`],
+    ["getInfo", file],
+    ["makeDir", `${folder}/new`],
+    ["rename", file, "/tmp/moved"],
+    ["watchDir", folder, () => {}],
+    ["list", folder],
+    ["exists", file],
+    ["remove", file],
   ]) {
     await assert.rejects(files[method](...args, { user }), { code: "EACCES" }, method);
   }
@@ -68,9 +86,15 @@ test("with failOnLoss every call fails after a restart", async (t) => {
   const { commands, files } = sandbox;
   const handle = await commands.run("sleep 600", { background: true });
   for (const call of [
-    () => commands.run(die), () => handle.wait(), () => commands.run("true"), () => commands.run("true", { timeout: 0 }),
-    () => commands.run("cat", { stdin: Buffer.alloc(8 << 20) }), () => files.write("a", Buffer.alloc(8 << 20)),
-    () => files.exists("/"), () => files.read("missing", { user: "root" }), () => sandbox.call("list_files"),
+    () => commands.run(die),
+    () => handle.wait(),
+    () => commands.run("true"),
+    () => commands.run("true", { timeout: 0 }),
+    () => commands.run("cat", { stdin: Buffer.alloc(8 << 20) }),
+    () => files.write("a", Buffer.alloc(8 << 20)),
+    () => files.exists("/"),
+    () => files.read("missing", { user: "root" }),
+    () => sandbox.call("list_files"),
   ]) {
     await assert.rejects(call(), Lost, String(call));
   }

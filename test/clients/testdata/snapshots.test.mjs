@@ -44,7 +44,10 @@ test("a name moves, and a deletion harms no sandbox", async (t) => {
   assert.equal(await Sandbox.deleteSnapshot(runtime, "base"), true);
   assert.equal(await Sandbox.deleteSnapshot(runtime, "base"), false);
   await assert.rejects(create(t, { snapshot: "base" }), SnapshotNotFound);
-  for (const [sandbox, version] of [[older, "1"], [newer, "2"]]) {
+  for (const [sandbox, version] of [
+    [older, "1"],
+    [newer, "2"],
+  ]) {
     assert.equal(await sandbox.files.read("version"), version);
     assert.equal(await (await Sandbox.connect(runtime, sandbox.session)).files.read("version"), version);
   }

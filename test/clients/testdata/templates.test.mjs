@@ -107,8 +107,16 @@ test("a failure names its cause", async (t) => {
 test("wrong options are refused", async (t) => {
   const folder = folderWith(t, "");
   for (const options of [
-    "name", { name: "a b" }, { image: "a" }, { args: { A: undefined } }, { args: ["A=1"] }, { args: new Map() },
-    { cache: "no" }, { timeout: NaN }, { onLog: true }, { memory: "2GB" },
+    "name",
+    { name: "a b" },
+    { image: "a" },
+    { args: { A: undefined } },
+    { args: ["A=1"] },
+    { args: new Map() },
+    { cache: "no" },
+    { timeout: NaN },
+    { onLog: true },
+    { memory: "2GB" },
   ]) {
     await assert.rejects(Sandbox.build(runtime, folder, options), { name: "TypeError", message: /: give / });
   }
@@ -133,9 +141,11 @@ test("an upload that breaks off is repeated, and one that the server has is not"
   const proxy = http.createServer((request, response) => {
     const { method, url, headers } = request;
     if (method === "PUT" && ++uploads === 1) return request.destroy();
-    request.pipe(http.request(process.env.OMNIA_SANDBOX_GATEWAY + url, { method, headers }, (answer) => {
-      answer.pipe(response.writeHead(answer.statusCode, answer.headers));
-    }));
+    request.pipe(
+      http.request(process.env.OMNIA_SANDBOX_GATEWAY + url, { method, headers }, (answer) => {
+        answer.pipe(response.writeHead(answer.statusCode, answer.headers));
+      }),
+    );
   });
   await once(proxy.listen(0, "127.0.0.1"), "listening");
   const client = new Client({ url: `http://127.0.0.1:${proxy.address().port}` });

@@ -5,7 +5,8 @@
 const connectionTexts = {
   live: "",
   lost: "The cluster does not answer, so this page may be out of date. Trying again…",
-  closed: "The connection to kubectl sandbox ui is lost. Trying again… If you restarted it, open the address that it printed.",
+  closed:
+    "The connection to kubectl sandbox ui is lost. Trying again… If you restarted it, open the address that it printed.",
 };
 
 /**
@@ -27,7 +28,10 @@ function banner(id, text) {
  * @returns {boolean}
  */
 function correspond(a, b) {
-  return a.nodeName === b.nodeName && (!(a instanceof Element && b instanceof Element) || a.getAttribute("id") === b.getAttribute("id"));
+  return (
+    a.nodeName === b.nodeName &&
+    (!(a instanceof Element && b instanceof Element) || a.getAttribute("id") === b.getAttribute("id"))
+  );
 }
 
 /**
@@ -37,9 +41,11 @@ function correspond(a, b) {
  */
 function patchChildren(shown, wanted) {
   let next = shown.firstChild;
-  for (const child of Array.from(wanted.childNodes)) { // a copy, because nodes are moved out of it
+  for (const child of Array.from(wanted.childNodes)) {
+    // a copy, because nodes are moved out of it
     let match = next;
-    while (match && child instanceof Element && child.hasAttribute("id") && !correspond(match, child)) match = match.nextSibling;
+    while (match && child instanceof Element && child.hasAttribute("id") && !correspond(match, child))
+      match = match.nextSibling;
     if (!match || !correspond(match, child)) {
       shown.insertBefore(child, next);
       continue;
@@ -161,7 +167,8 @@ document.addEventListener("keydown", (event) => {
   if (event.key === "/" && search instanceof HTMLElement && !(event.target instanceof HTMLInputElement)) {
     event.preventDefault();
     search.focus();
-  } else if (event.key === "Escape") { // It also stops a form that is being sent.
+  } else if (event.key === "Escape") {
+    // It also stops a form that is being sent.
     leaving = false;
     banner("busy", "");
     for (const open of document.querySelectorAll("details[open]")) open.removeAttribute("open");

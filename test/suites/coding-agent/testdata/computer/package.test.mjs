@@ -7,7 +7,12 @@ import { after, test } from "node:test";
 
 import { Ended, Sandbox } from "../../../../../clients/typescript/index.js";
 
-const sandbox = await Sandbox.create("my-agent", { session: "node", envs: { OWN: "value" }, metadata: { language: "node" }, keepFor: 3600 });
+const sandbox = await Sandbox.create("my-agent", {
+  session: "node",
+  envs: { OWN: "value" },
+  metadata: { language: "node" },
+  keepFor: 3600,
+});
 const local = fs.mkdtempSync(`${tmpdir()}/package-`);
 const { commands, files } = sandbox;
 
@@ -30,7 +35,10 @@ test("a background process", async () => {
 
 test("all output reaches the callback", async () => {
   let size = 0;
-  const result = await commands.run("head -c 5000000 /dev/zero", { timeout: 0, onStdout: (text) => (size += text.length) });
+  const result = await commands.run("head -c 5000000 /dev/zero", {
+    timeout: 0,
+    onStdout: (text) => (size += text.length),
+  });
   assert.deepEqual([size, result.stdout.length, result.truncated], [5_000_000, 1 << 20, true]);
 });
 
@@ -72,7 +80,10 @@ test("a private folder stays private", async () => {
   await files.upload(`${local}/private`, "private");
   assert.equal((await files.getInfo("private")).mode, "0700");
   await files.download("private", `${local}/copy`);
-  assert.deepEqual(["copy", "copy/sub"].map((name) => fs.statSync(`${local}/${name}`).mode & 0o777), [0o700, 0o700]);
+  assert.deepEqual(
+    ["copy", "copy/sub"].map((name) => fs.statSync(`${local}/${name}`).mode & 0o777),
+    [0o700, 0o700],
+  );
 });
 
 test("a folder keeps unusual names", async () => {
@@ -197,10 +208,19 @@ test("an unknown option is an error, but only a warning in the calls of the firs
   await files.remove("odd", odd);
   await sandbox.kill(odd);
   await sandbox.kill("SIGINT");
-  assert.deepEqual(mock.calls.map((call) => /^(\S+): the option "odd"/.exec(call.arguments[0])?.[1]), [
-    "Sandbox.create", "Sandbox.connect", "commands.run", "sandbox.call", "files.read", "files.list", "files.remove",
-    "sandbox.kill",
-  ]);
+  assert.deepEqual(
+    mock.calls.map((call) => /^(\S+): the option "odd"/.exec(call.arguments[0])?.[1]),
+    [
+      "Sandbox.create",
+      "Sandbox.connect",
+      "commands.run",
+      "sandbox.call",
+      "files.read",
+      "files.list",
+      "files.remove",
+      "sandbox.kill",
+    ],
+  );
   await assert.rejects(sandbox.runCode("1", odd), { name: "TypeError", message: /"odd"/ });
   await assert.rejects(Sandbox.list("my-agent", odd), TypeError);
   await assert.rejects(files.download("a", "b", odd), TypeError);
