@@ -16,7 +16,10 @@ const factors = Object.fromEntries([
  *   sharedMemory?: string, snapshot?: string, hosts?: {allow: string[]}, group?: object}} Choices
  */
 
-/** Returns the value of a Kubernetes quantity such as "500m" or "2Gi", or NaN if it is not one. @param {unknown} text */
+/**
+ * Returns the value of a Kubernetes quantity such as "500m" or "2Gi", or NaN if it is not one.
+ * @param {unknown} text
+ */
 export function amount(text) {
   const match = typeof text === "string" && quantityPattern.exec(text);
   if (!match) return NaN;

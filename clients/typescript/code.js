@@ -26,8 +26,10 @@ const maxResultBytes = 64 << 20;
  * @property {string} [text] The value of the last expression.
  * @property {string} stdout
  * @property {string} stderr
- * @property {{name: string, value: string, traceback: string}} [error] TimeoutError means that the code was interrupted, and ContextDied that its variables are gone.
- * @property {boolean} truncated Something is missing: stdout and stderr hold at most the last MiB each, and results 64 MiB.
+ * @property {{name: string, value: string, traceback: string}} [error] TimeoutError means that the code was
+ *   interrupted, and ContextDied that its variables are gone.
+ * @property {boolean} truncated Something is missing: stdout and stderr hold at most the last MiB each, and results
+ *   64 MiB.
  * @property {string} [notice] Which files or processes the sandbox has lost since the last call, and why.
  */
 /**
@@ -109,7 +111,9 @@ export async function runCode(front, code, options) {
   return { results, text, stdout: stdout.text(), stderr: stderr.text(), error, truncated, ...(notice && { notice }) };
 }
 
-/** The contexts of a sandbox, by their IDs. Each is a process of its own. The one with the ID "default" always exists. */
+/**
+ * The contexts of a sandbox, by their IDs. Each is a process of its own. The one with the ID "default" always exists.
+ */
 export class CodeContexts {
   #front;
 

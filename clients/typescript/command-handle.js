@@ -16,7 +16,10 @@ const reattachDelays = [0, 0.2, 0.5, 1, 2, 4, 8];
  * @property {(data: Uint8Array) => unknown} [onData] Gets the bytes of all streams.
  */
 
-/** A process in a sandbox. It runs whether or not anybody waits for it, and keeps its sandbox in use only while somebody follows its output. */
+/**
+ * A process in a sandbox. It runs whether or not anybody waits for it, and keeps its sandbox in use only while somebody
+ * follows its output.
+ */
 export class CommandHandle {
   #front;
   #selector;
@@ -35,8 +38,8 @@ export class CommandHandle {
 
   /**
    * @param {any} front @param {number} pid
-   * @param {{tag?: string, notice?: string, callbacks?: OutputCallbacks, stream?: AsyncGenerator<any, void>, abort?: AbortController,
-   *   maxOutputBytes?: number}} [options]
+   * @param {{tag?: string, notice?: string, callbacks?: OutputCallbacks, stream?: AsyncGenerator<any, void>,
+   *   abort?: AbortController, maxOutputBytes?: number}} [options]
    */
   constructor(front, pid, { tag, notice, callbacks = {}, stream, abort, maxOutputBytes } = {}) {
     this.#front = front;
@@ -57,7 +60,8 @@ export class CommandHandle {
   }
 
   /**
-   * Passes output to the callbacks until the process ends, and attaches again if its connection breaks. The signal ends only the wait.
+   * Passes output to the callbacks until the process ends, and attaches again if its connection breaks. The signal ends
+   * only the wait.
    * @param {OutputCallbacks & {signal?: AbortSignal}} [options]
    * @returns {Promise<import("./typedefs.js").CommandResult>}
    */

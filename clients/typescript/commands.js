@@ -20,7 +20,11 @@ export class Commands {
     this.#front = front;
   }
 
-  /** Returns a handle for a background process, whoever has started it. Its output begins with the oldest that the sandbox still has. @param {number} pid */
+  /**
+   * Returns a handle for a background process, whoever has started it. Its output begins with the oldest that the
+   * sandbox still has.
+   * @param {number} pid
+   */
   connect(pid) {
     return retry(() => processes.connect(this.#front, pid));
   }
@@ -41,9 +45,11 @@ export class Commands {
    * @param {string | readonly string[]} cmd @param {BackgroundOptions} options @returns {Promise<CommandHandle>}
    */
   /**
-   * Runs a string with the class's shell, or an array without a shell, once. Neither an exit code nor the timeout throws an error.
+   * Runs a string with the class's shell, or an array without a shell, once. Neither an exit code nor the timeout
+   * throws an error.
    * @overload
-   * @param {string | readonly string[]} cmd @param {RunOptions & {background?: false}} [options] @returns {Promise<CommandResult>}
+   * @param {string | readonly string[]} cmd @param {RunOptions & {background?: false}} [options]
+   * @returns {Promise<CommandResult>}
    */
   /**
    * @param {string | readonly string[]} cmd @param {BackgroundOptions | RunOptions & {background?: false}} [options]

@@ -35,7 +35,8 @@ export class Files {
   /**
    * Yields the pieces of a file, without a timeout.
    * @overload
-   * @param {string} path @param {{format: "stream", maxBytes?: number} & UserOption} options @returns {Promise<AsyncIterable<Uint8Array>>}
+   * @param {string} path @param {{format: "stream", maxBytes?: number} & UserOption} options
+   * @returns {Promise<AsyncIterable<Uint8Array>>}
    */
   /**
    * @param {string} path @param {{format?: "text" | "bytes" | "stream"} & ReadLimits} [options]
@@ -56,7 +57,8 @@ export class Files {
 
   /**
    * Replaces a file by text, bytes or a stream, and makes missing folders. A write that breaks off leaves the old file.
-   * @param {string} path @param {string | Uint8Array | AsyncIterable<Uint8Array | string>} data @param {UserOption} [options]
+   * @param {string} path @param {string | Uint8Array | AsyncIterable<Uint8Array | string>} data
+   * @param {UserOption} [options]
    */
   async write(path, data, options = {}) {
     const front = this.#frontFor("files.write", options);
@@ -75,8 +77,10 @@ export class Files {
   }
 
   /**
-   * Copies a file to a local path, or what is in a folder into a local folder: by default at most 4 GiB and 200,000 entries.
-   * @param {string} path @param {string} local @param {{maxBytes?: number, maxEntries?: number, signal?: AbortSignal} & UserOption} [options]
+   * Copies a file to a local path, or what is in a folder into a local folder: by default at most 4 GiB and
+   * 200,000 entries.
+   * @param {string} path @param {string} local
+   * @param {{maxBytes?: number, maxEntries?: number, signal?: AbortSignal} & UserOption} [options]
    * @returns {Promise<string[]>} What it left out: links that lead outside, and entries that this system cannot create.
    */
   async download(path, local, options = {}) {
@@ -89,17 +93,26 @@ export class Files {
     return transfer.download(this.#front.asUser(user), path, local, { maxBytes, maxEntries, signal });
   }
 
-  /** Describes a file, a folder or a link, with its absolute path. @param {string} path @param {UserOption} [options] */
+  /**
+   * Describes a file, a folder or a link, with its absolute path.
+   * @param {string} path @param {UserOption} [options]
+   */
   async getInfo(path, options = {}) {
     return retry(() => transfer.describe(this.#frontFor("files.getInfo", options), "Stat", { path }));
   }
 
-  /** Makes a folder with its missing parents, and returns false if it exists. @param {string} path @param {UserOption} [options] */
+  /**
+   * Makes a folder with its missing parents, and returns false if it exists.
+   * @param {string} path @param {UserOption} [options]
+   */
   async makeDir(path, options = {}) {
     return transfer.makeDir(this.#frontFor("files.makeDir", options), path);
   }
 
-  /** Moves a file or a folder, also to another volume. @param {string} oldPath @param {string} newPath @param {UserOption} [options] */
+  /**
+   * Moves a file or a folder, also to another volume.
+   * @param {string} oldPath @param {string} newPath @param {UserOption} [options]
+   */
   async rename(oldPath, newPath, options = {}) {
     return transfer.describe(this.#frontFor("files.rename", options), "Move", {
       source: oldPath,
@@ -109,7 +122,8 @@ export class Files {
 
   /**
    * Watches a folder from now on. An event's name is relative to it.
-   * @param {string} path @param {(event: FileEvent) => unknown} onEvent @param {{recursive?: boolean} & UserOption} [options]
+   * @param {string} path @param {(event: FileEvent) => unknown} onEvent
+   * @param {{recursive?: boolean} & UserOption} [options]
    */
   async watchDir(path, onEvent, options = {}) {
     const { recursive, user } = checked(options, "recursive user");
@@ -126,7 +140,10 @@ export class Files {
     return list(this.#front.asUser(user), { path, depth });
   }
 
-  /** Says whether a file or folder exists. It follows symbolic links. @param {string} path @param {UserOption} [options] */
+  /**
+   * Says whether a file or folder exists. It follows symbolic links.
+   * @param {string} path @param {UserOption} [options]
+   */
   async exists(path, options = {}) {
     return exists(this.#frontFor("files.exists", options), path);
   }

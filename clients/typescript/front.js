@@ -24,8 +24,14 @@ const toolReasons = { 404: "NotFound", not_found: "NotFound", 409: "Conflict", a
 const fileCodes = { 404: "ENOENT", not_found: "ENOENT", 403: "EACCES", permission_denied: "EACCES" };
 
 /** @typedef {import("node:http").IncomingMessage} IncomingMessage */
-/** @typedef {{code: string | number, message: string, errno?: unknown, reason?: unknown}} Failure An error of the tool server. */
-/** @typedef {{token: string, fullRoot?: boolean, user?: string}} Grant A sandbox's token, and the users that it may name. */
+/**
+ * @typedef {{code: string | number, message: string, errno?: unknown, reason?: unknown}} Failure
+ * An error of the tool server.
+ */
+/**
+ * @typedef {{token: string, fullRoot?: boolean, user?: string}} Grant
+ * A sandbox's token, and the users that it may name.
+ */
 /**
  * @typedef {object} CallOptions
  * @property {AbortSignal} [signal]

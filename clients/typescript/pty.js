@@ -5,7 +5,10 @@ import { start } from "./process.js";
 
 const ptyOptions = "cmd rows cols cwd envs timeout user onStdout onStderr onData";
 
-/** @typedef {OutputCallbacks & {cmd?: string | readonly string[], rows?: number, cols?: number, cwd?: string, envs?: Record<string, string>, timeout?: number, user?: string}} PtyOptions */
+/**
+ * @typedef {OutputCallbacks & {cmd?: string | readonly string[], rows?: number, cols?: number, cwd?: string,
+ *   envs?: Record<string, string>, timeout?: number, user?: string}} PtyOptions
+ */
 
 /** The terminals of a sandbox. */
 export class Pty {
@@ -17,7 +20,8 @@ export class Pty {
   }
 
   /**
-   * Starts a command in a new terminal, by default the class's shell. It is killed after timeout seconds, by default never.
+   * Starts a command in a new terminal, by default the class's shell.
+   * It is killed after timeout seconds, by default never.
    * @param {PtyOptions} [options]
    */
   async create(options = {}) {

@@ -123,7 +123,8 @@ export class Sandbox {
   }
 
   /**
-   * Returns the runtime's sandboxes that have all of this metadata and this state, the newest first. It does not count as use.
+   * Returns the runtime's sandboxes that have all of this metadata and this state, the newest first. It does not count
+   * as use.
    * @param {string} runtime
    * @param {{client?: Client, namespace?: string, metadata?: Record<string, string>,
    *   state?: SandboxInfo["state"]}} [options]
@@ -257,7 +258,8 @@ export class Sandbox {
   }
 
   /**
-   * Returns a link that opens a port of the sandbox in a browser, for expiresIn seconds: by default an hour, and at most a day.
+   * Returns a link that opens a port of the sandbox in a browser, for expiresIn seconds: by default an hour, and at
+   * most a day.
    * @param {number} port @param {{expiresIn?: number}} [options]
    * @returns {Promise<string>}
    */
@@ -266,7 +268,10 @@ export class Sandbox {
     return (await retry(() => this.#front.api("link", { port, expirationSeconds: expiresIn }))).url;
   }
 
-  /** Keeps the sandbox from being idle for this long, for example while a background process runs. @param {number} seconds */
+  /**
+   * Keeps the sandbox from being idle for this long, for example while a background process runs.
+   * @param {number} seconds
+   */
   async keepFor(seconds) {
     await retry(() => this.#front.api("lifetime", { keepForSeconds: seconds }));
   }
@@ -313,7 +318,8 @@ export class Sandbox {
 
   /**
    * Calls any tool, once. It throws Interrupted after timeout seconds, by default a little over an hour.
-   * @param {string} tool @param {Record<string, unknown>} [args] @param {{signal?: AbortSignal, timeout?: number}} [options]
+   * @param {string} tool @param {Record<string, unknown>} [args]
+   * @param {{signal?: AbortSignal, timeout?: number}} [options]
    * @returns {Promise<ToolResult>}
    */
   async call(tool, args = {}, options = {}) {
@@ -340,7 +346,8 @@ export class Sandbox {
   }
 
   /**
-   * Releases the sandbox. It is deleted after the runtime's grace period, unless it is used again before. With now, it ends for good.
+   * Releases the sandbox. It is deleted after the runtime's grace period, unless it is used again before. With now, it
+   * ends for good.
    * @param {{now?: boolean}} [options]
    */
   async kill(options = {}) {

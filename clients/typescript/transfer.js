@@ -26,7 +26,8 @@ export function tooLarge(path, maxBytes) {
  * @param {import("./front.js").Body} body @param {CallOptions} [options]
  */
 export async function write(front, query, body, options) {
-  if (body instanceof Readable) body.on("error", () => {}); // It may fail before it is read, which then throws the error.
+  // It may fail before it is read, which then throws the error.
+  if (body instanceof Readable) body.on("error", () => {});
   try {
     await (await front.open("POST", "/files", { ...options, query, body, type: "application/octet-stream" })).json();
   } finally {
@@ -67,7 +68,10 @@ export async function upload(front, local, path, signal) {
   }
 }
 
-/** @param {Front} front @param {string} path @param {string} local @param {{maxBytes: number, maxEntries: number, signal?: AbortSignal}} limits */
+/**
+ * @param {Front} front @param {string} path @param {string} local
+ * @param {{maxBytes: number, maxEntries: number, signal?: AbortSignal}} limits
+ */
 export async function download(front, path, local, { maxBytes, maxEntries, signal }) {
   const { entry } = await front.call(`${service}Stat`, { path }, { signal, idempotent: true });
   if (types[entry.type] !== "directory") {
@@ -87,7 +91,10 @@ export async function download(front, path, local, { maxBytes, maxEntries, signa
   }
 }
 
-/** @param {Front} front @param {string} method @param {object} message @returns {Promise<import("./typedefs.js").Entry>} */
+/**
+ * @param {Front} front @param {string} method @param {object} message
+ * @returns {Promise<import("./typedefs.js").Entry>}
+ */
 export async function describe(front, method, message) {
   const { entry } = await front.call(service + method, message);
   const type = entry.isSymlink ? "symlink" : (types[entry.type] ?? "other");
@@ -112,7 +119,8 @@ export async function makeDir(front, path) {
 }
 
 /**
- * @param {Front} front @param {string} path @param {boolean | undefined} recursive @param {(event: import("./typedefs.js").FileEvent) => unknown} onEvent
+ * @param {Front} front @param {string} path @param {boolean | undefined} recursive
+ * @param {(event: import("./typedefs.js").FileEvent) => unknown} onEvent
  * @returns {Promise<import("./typedefs.js").Watch>}
  */
 export async function watch(front, path, recursive, onEvent) {

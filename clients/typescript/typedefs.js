@@ -14,7 +14,8 @@
 
 /**
  * @typedef {object} Settings
- * @property {Record<string, string>} [envs] Variables for all commands. They are fixed when the sandbox is created, as its metadata is.
+ * @property {Record<string, string>} [envs] Variables for all commands. They are fixed when the sandbox is created, as
+ *   its metadata is.
  * @property {Record<string, string>} [metadata] What list finds the sandbox by.
  * @property {number} [keepFor] As the method of this name.
  * @property {number} [endAfter] As the method of this name.
@@ -112,7 +113,10 @@
 
 /** @typedef {{user?: string}} UserOption Another user than the class's needs a class with fullRoot. */
 
-/** @typedef {ConnectOptions & {session?: string, mountRole?: string, mountId?: string, replacesSession?: string, delegation?: string} & Settings & WaitOptions} CreateOptions */
+/**
+ * @typedef {ConnectOptions & {session?: string, mountRole?: string, mountId?: string, replacesSession?: string,
+ *   delegation?: string} & Settings & WaitOptions} CreateOptions
+ */
 
 /**
  * @typedef {object} NetworkOptions
@@ -165,7 +169,10 @@
 
 /** @typedef {{name: string, type: "create" | "write" | "remove" | "rename" | "chmod"}} FileEvent */
 
-/** @typedef {{stop: () => void, done: Promise<void>}} Watch done is rejected if the watch ends for another reason than stop. */
+/**
+ * @typedef {{stop: () => void, done: Promise<void>}} Watch
+ * done is rejected if the watch ends for another reason than stop.
+ */
 
 /** @typedef {string | Uint8Array} Input */
 
@@ -193,7 +200,8 @@
  * @property {string} stderr
  * @property {number} exitCode
  * @property {boolean} timedOut
- * @property {boolean} truncated The beginning of stdout or stderr is missing: each holds at most the last maxOutputBytes.
+ * @property {boolean} truncated The beginning of stdout or stderr is missing: each holds at most the last
+ *   maxOutputBytes.
  * @property {boolean} [outOfMemory] A process was killed at the sandbox's memory limit while the command ran.
  * @property {string} [notice] Which files or processes the sandbox has lost since the last call, and why.
  * @property {boolean} [outputMayBeMissing] A process that the command started still had the output open when the
@@ -201,7 +209,8 @@
  */
 
 /**
- * @typedef {object} Disruption An event that ended all processes of a sandbox, and removed its files except for those in `kept`.
+ * @typedef {object} Disruption
+ * An event that ended all processes of a sandbox, and removed its files except for those in `kept`.
  * @property {string} reason
  * @property {string} message
  * @property {string[]} kept
@@ -209,9 +218,15 @@
  * @property {Date} [restoredTo] If the sandbox started from a snapshot, the lost files are back as they were then.
  */
 
-/** @typedef {{path: string, type: "file" | "directory" | "symlink" | "other", size: number, mode: string, modified: Date, note?: string}} Entry */
+/**
+ * @typedef {{path: string, type: "file" | "directory" | "symlink" | "other", size: number, mode: string,
+ *   modified: Date, note?: string}} Entry
+ */
 
-/** @typedef {{content: {type: string, text?: string, [field: string]: unknown}[], structuredContent?: any, _meta?: Record<string, any>}} ToolResult */
+/**
+ * @typedef {{content: {type: string, text?: string, [field: string]: unknown}[], structuredContent?: any,
+ *   _meta?: Record<string, any>}} ToolResult
+ */
 
 /**
  * @typedef {object} ReadLimits

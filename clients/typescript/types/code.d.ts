@@ -1,6 +1,8 @@
 /** @param {any} front @param {string} code @param {CodeOptions} options @returns {Promise<Execution>} */
 export function runCode(front: any, code: string, options: CodeOptions): Promise<Execution>;
-/** The contexts of a sandbox, by their IDs. Each is a process of its own. The one with the ID "default" always exists. */
+/**
+ * The contexts of a sandbox, by their IDs. Each is a process of its own. The one with the ID "default" always exists.
+ */
 export class CodeContexts {
     /** @param {any} front */
     constructor(front: any);
@@ -47,7 +49,8 @@ export type Execution = {
     stdout: string;
     stderr: string;
     /**
-     * TimeoutError means that the code was interrupted, and ContextDied that its variables are gone.
+     * TimeoutError means that the code was
+     * interrupted, and ContextDied that its variables are gone.
      */
     error?: {
         name: string;
@@ -55,7 +58,8 @@ export type Execution = {
         traceback: string;
     } | undefined;
     /**
-     * Something is missing: stdout and stderr hold at most the last MiB each, and results 64 MiB.
+     * Something is missing: stdout and stderr hold at most the last MiB each, and results
+     * 64 MiB.
      */
     truncated: boolean;
     /**

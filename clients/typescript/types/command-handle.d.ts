@@ -5,12 +5,15 @@ export const service: "/process.Process/";
  * @property {(text: string) => unknown} [onStderr]
  * @property {(data: Uint8Array) => unknown} [onData] Gets the bytes of all streams.
  */
-/** A process in a sandbox. It runs whether or not anybody waits for it, and keeps its sandbox in use only while somebody follows its output. */
+/**
+ * A process in a sandbox. It runs whether or not anybody waits for it, and keeps its sandbox in use only while somebody
+ * follows its output.
+ */
 export class CommandHandle {
     /**
      * @param {any} front @param {number} pid
-     * @param {{tag?: string, notice?: string, callbacks?: OutputCallbacks, stream?: AsyncGenerator<any, void>, abort?: AbortController,
-     *   maxOutputBytes?: number}} [options]
+     * @param {{tag?: string, notice?: string, callbacks?: OutputCallbacks, stream?: AsyncGenerator<any, void>,
+     *   abort?: AbortController, maxOutputBytes?: number}} [options]
      */
     constructor(front: any, pid: number, { tag, notice, callbacks, stream, abort, maxOutputBytes }?: {
         tag?: string;
@@ -25,7 +28,8 @@ export class CommandHandle {
     /** How much output the sandbox had already dropped when this handle asked for it. It keeps the last 512 KiB. */
     missedBytes: number;
     /**
-     * Passes output to the callbacks until the process ends, and attaches again if its connection breaks. The signal ends only the wait.
+     * Passes output to the callbacks until the process ends, and attaches again if its connection breaks. The signal ends
+     * only the wait.
      * @param {OutputCallbacks & {signal?: AbortSignal}} [options]
      * @returns {Promise<import("./typedefs.js").CommandResult>}
      */

@@ -2,7 +2,11 @@
 export class Commands {
     /** @param {string} url @param {any} [front] The sandbox's own, so that all its parts share one token. */
     constructor(url: string, front?: any);
-    /** Returns a handle for a background process, whoever has started it. Its output begins with the oldest that the sandbox still has. @param {number} pid */
+    /**
+     * Returns a handle for a background process, whoever has started it. Its output begins with the oldest that the
+     * sandbox still has.
+     * @param {number} pid
+     */
     connect(pid: number): Promise<CommandHandle>;
     /** Returns the background processes that run. */
     list(): Promise<import("./typedefs.js").ProcessInfo[]>;
@@ -15,9 +19,11 @@ export class Commands {
      */
     run(cmd: string | readonly string[], options: BackgroundOptions): Promise<CommandHandle>;
     /**
-     * Runs a string with the class's shell, or an array without a shell, once. Neither an exit code nor the timeout throws an error.
+     * Runs a string with the class's shell, or an array without a shell, once. Neither an exit code nor the timeout
+     * throws an error.
      * @overload
-     * @param {string | readonly string[]} cmd @param {RunOptions & {background?: false}} [options] @returns {Promise<CommandResult>}
+     * @param {string | readonly string[]} cmd @param {RunOptions & {background?: false}} [options]
+     * @returns {Promise<CommandResult>}
      */
     run(cmd: string | readonly string[], options?: (RunOptions & {
         background?: false;

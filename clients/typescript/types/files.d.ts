@@ -21,7 +21,8 @@ export class Files {
     /**
      * Yields the pieces of a file, without a timeout.
      * @overload
-     * @param {string} path @param {{format: "stream", maxBytes?: number} & UserOption} options @returns {Promise<AsyncIterable<Uint8Array>>}
+     * @param {string} path @param {{format: "stream", maxBytes?: number} & UserOption} options
+     * @returns {Promise<AsyncIterable<Uint8Array>>}
      */
     read(path: string, options: {
         format: "stream";
@@ -29,7 +30,8 @@ export class Files {
     } & UserOption): Promise<AsyncIterable<Uint8Array>>;
     /**
      * Replaces a file by text, bytes or a stream, and makes missing folders. A write that breaks off leaves the old file.
-     * @param {string} path @param {string | Uint8Array | AsyncIterable<Uint8Array | string>} data @param {UserOption} [options]
+     * @param {string} path @param {string | Uint8Array | AsyncIterable<Uint8Array | string>} data
+     * @param {UserOption} [options]
      */
     write(path: string, data: string | Uint8Array | AsyncIterable<Uint8Array | string>, options?: UserOption): Promise<void>;
     /**
@@ -41,8 +43,10 @@ export class Files {
         signal?: AbortSignal;
     } & UserOption): Promise<void>;
     /**
-     * Copies a file to a local path, or what is in a folder into a local folder: by default at most 4 GiB and 200,000 entries.
-     * @param {string} path @param {string} local @param {{maxBytes?: number, maxEntries?: number, signal?: AbortSignal} & UserOption} [options]
+     * Copies a file to a local path, or what is in a folder into a local folder: by default at most 4 GiB and
+     * 200,000 entries.
+     * @param {string} path @param {string} local
+     * @param {{maxBytes?: number, maxEntries?: number, signal?: AbortSignal} & UserOption} [options]
      * @returns {Promise<string[]>} What it left out: links that lead outside, and entries that this system cannot create.
      */
     download(path: string, local: string, options?: {
@@ -50,15 +54,25 @@ export class Files {
         maxEntries?: number;
         signal?: AbortSignal;
     } & UserOption): Promise<string[]>;
-    /** Describes a file, a folder or a link, with its absolute path. @param {string} path @param {UserOption} [options] */
+    /**
+     * Describes a file, a folder or a link, with its absolute path.
+     * @param {string} path @param {UserOption} [options]
+     */
     getInfo(path: string, options?: UserOption): Promise<Entry>;
-    /** Makes a folder with its missing parents, and returns false if it exists. @param {string} path @param {UserOption} [options] */
+    /**
+     * Makes a folder with its missing parents, and returns false if it exists.
+     * @param {string} path @param {UserOption} [options]
+     */
     makeDir(path: string, options?: UserOption): Promise<boolean>;
-    /** Moves a file or a folder, also to another volume. @param {string} oldPath @param {string} newPath @param {UserOption} [options] */
+    /**
+     * Moves a file or a folder, also to another volume.
+     * @param {string} oldPath @param {string} newPath @param {UserOption} [options]
+     */
     rename(oldPath: string, newPath: string, options?: UserOption): Promise<Entry>;
     /**
      * Watches a folder from now on. An event's name is relative to it.
-     * @param {string} path @param {(event: FileEvent) => unknown} onEvent @param {{recursive?: boolean} & UserOption} [options]
+     * @param {string} path @param {(event: FileEvent) => unknown} onEvent
+     * @param {{recursive?: boolean} & UserOption} [options]
      */
     watchDir(path: string, onEvent: (event: FileEvent) => unknown, options?: {
         recursive?: boolean;
@@ -71,7 +85,10 @@ export class Files {
     list(path?: string, options?: {
         depth?: number;
     } & UserOption): Promise<Entry[]>;
-    /** Says whether a file or folder exists. It follows symbolic links. @param {string} path @param {UserOption} [options] */
+    /**
+     * Says whether a file or folder exists. It follows symbolic links.
+     * @param {string} path @param {UserOption} [options]
+     */
     exists(path: string, options?: UserOption): Promise<boolean>;
     /**
      * Removes a file or an empty folder. With recursive, it removes a folder and its content.

@@ -20,7 +20,8 @@ export class Sandbox {
      */
     static connect(runtime: string, session: string, options?: ConnectOptions): Promise<Sandbox>;
     /**
-     * Returns the runtime's sandboxes that have all of this metadata and this state, the newest first. It does not count as use.
+     * Returns the runtime's sandboxes that have all of this metadata and this state, the newest first. It does not count
+     * as use.
      * @param {string} runtime
      * @param {{client?: Client, namespace?: string, metadata?: Record<string, string>,
      *   state?: SandboxInfo["state"]}} [options]
@@ -131,14 +132,18 @@ export class Sandbox {
      */
     metrics(): Promise<Metrics>;
     /**
-     * Returns a link that opens a port of the sandbox in a browser, for expiresIn seconds: by default an hour, and at most a day.
+     * Returns a link that opens a port of the sandbox in a browser, for expiresIn seconds: by default an hour, and at
+     * most a day.
      * @param {number} port @param {{expiresIn?: number}} [options]
      * @returns {Promise<string>}
      */
     getUrl(port: number, options?: {
         expiresIn?: number;
     }): Promise<string>;
-    /** Keeps the sandbox from being idle for this long, for example while a background process runs. @param {number} seconds */
+    /**
+     * Keeps the sandbox from being idle for this long, for example while a background process runs.
+     * @param {number} seconds
+     */
     keepFor(seconds: number): Promise<void>;
     /** Ends the sandbox after this long, even if it is in use. A later call replaces the time. @param {number} seconds */
     endAfter(seconds: number): Promise<void>;
@@ -162,7 +167,8 @@ export class Sandbox {
     };
     /**
      * Calls any tool, once. It throws Interrupted after timeout seconds, by default a little over an hour.
-     * @param {string} tool @param {Record<string, unknown>} [args] @param {{signal?: AbortSignal, timeout?: number}} [options]
+     * @param {string} tool @param {Record<string, unknown>} [args]
+     * @param {{signal?: AbortSignal, timeout?: number}} [options]
      * @returns {Promise<ToolResult>}
      */
     call(tool: string, args?: Record<string, unknown>, options?: {
@@ -175,7 +181,8 @@ export class Sandbox {
      */
     lastDisruption(): Promise<Disruption | undefined>;
     /**
-     * Releases the sandbox. It is deleted after the runtime's grace period, unless it is used again before. With now, it ends for good.
+     * Releases the sandbox. It is deleted after the runtime's grace period, unless it is used again before. With now, it
+     * ends for good.
      * @param {{now?: boolean}} [options]
      */
     kill(options?: {

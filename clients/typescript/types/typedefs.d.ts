@@ -31,7 +31,8 @@ export type ConnectOptions = {
 };
 export type Settings = {
     /**
-     * Variables for all commands. They are fixed when the sandbox is created, as its metadata is.
+     * Variables for all commands. They are fixed when the sandbox is created, as
+     * its metadata is.
      */
     envs?: Record<string, string> | undefined;
     /**
@@ -408,7 +409,8 @@ export type CommandResult = {
     exitCode: number;
     timedOut: boolean;
     /**
-     * The beginning of stdout or stderr is missing: each holds at most the last maxOutputBytes.
+     * The beginning of stdout or stderr is missing: each holds at most the last
+     * maxOutputBytes.
      */
     truncated: boolean;
     /**

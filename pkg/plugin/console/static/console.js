@@ -41,8 +41,8 @@ function correspond(a, b) {
  */
 function patchChildren(shown, wanted) {
   let next = shown.firstChild;
+  // The list is copied, because nodes are moved out of it.
   for (const child of Array.from(wanted.childNodes)) {
-    // a copy, because nodes are moved out of it
     let match = next;
     while (match && child instanceof Element && child.hasAttribute("id") && !correspond(match, child))
       match = match.nextSibling;
