@@ -10,10 +10,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// copyClients copies the packages' sources to a repository, without node_modules.
+// copyClients copies the packages' sources to a repository, without what tools have installed or written there.
 func copyClients(t *testing.T, root string) {
 	t.Helper()
-	const sources = "find README.md python typescript -name node_modules -prune -o -type f -print"
+	const sources = `find README.md python typescript \( -name node_modules -o -name build -o -name __pycache__ \) \
+		-prune -o -type f -print`
 	for name := range strings.FieldsSeq(shell(t, "../../clients", sources)) {
 		write(t, root+"/clients/"+name, read(t, "../../clients/"+name))
 	}
