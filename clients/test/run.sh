@@ -10,7 +10,7 @@ go build -o bin/sandbox-tools ./cmd/sandbox-tools
 with_gateway=(python3 "$PWD/clients/test/fake_gateway.py" "$PWD/bin/sandbox-tools")
 
 cd clients/python
-"${with_gateway[@]}" python3 -m unittest -v
+"${with_gateway[@]}" python3 -m unittest -v test_*.py tests/test_*.py
 
 cd ../typescript
 "${with_gateway[@]}" node --test ./*.test.js test/*.test.js

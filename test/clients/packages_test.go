@@ -46,7 +46,8 @@ func newPackageNamespace(t *testing.T, initFlags ...string) *harness.Namespace {
 
 func TestPython_OwnTests(t *testing.T) {
 	t.Parallel()
-	runPythonTests(t, newPackageNamespace(t), "cd clients/python; TEST_REAL_GATEWAY=1 python3 -m unittest -v")
+	const script = "cd clients/python; TEST_REAL_GATEWAY=1 python3 -m unittest -v test_*.py tests/test_*.py"
+	runPythonTests(t, newPackageNamespace(t), script)
 }
 
 func TestPython_GeventAndEventlet(t *testing.T) {

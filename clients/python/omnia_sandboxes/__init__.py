@@ -8,7 +8,6 @@ from ._asyncio import AsyncSandbox
 from ._build import Template
 from ._client import Client
 from ._code import Execution, ExecutionError, Result
-from ._discovery import load_tests as load_tests
 from ._errors import BuildFailed, Ended, Forbidden, ImageNotFound, Interrupted, Limit, Lost, NotReady, SandboxError, SnapshotFailed, SnapshotNotFound, ToolError
 from ._handles import CodeContexts, CommandHandle, Pty, Watch
 from ._info import SandboxInfo
