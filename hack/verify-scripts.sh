@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Lints Python with ruff and JavaScript with oxlint, and checks the types of all but tests with mypy and tsc.
-# It also checks that the Python files are as ruff formats them.
+# It also checks that the files are as ruff and Prettier format them.
 # It leaves out the files in hack/tools/scripts/unchecked.list, which are older than these checks.
 # With --install-only it only installs these tools, and those with which hack/update-docs.sh reads the packages.
 # The evaluation harnesses take too long to install, so their types count as Any. With --provider HARNESS it only checks
@@ -64,6 +64,11 @@ sources '*.py' | grep -vxF "$(providers)" | PYTHONPATH=bin/python on_input "${my
 providers | PYTHONPATH=bin/python on_input "${mypy[@]}" --cache-dir .mypy_cache/providers \
 	--ignore-missing-imports --disable-error-code import-untyped --allow-subclassing-any --allow-untyped-decorators \
 	--no-warn-return-any --no-warn-unused-ignores
+prettier=("$config/node_modules/.bin/prettier" --print-width 120)
+checked '*.js' '*.mjs' '*.cjs' '*.ts' '*.cts' ':!*.d.ts' | on_input "${prettier[@]}" --log-level warn --check || {
+	echo "Format those files: ${prettier[*]} --write FILE..." >&2
+	exit 1
+}
 checked '*.js' '*.mjs' '*.cjs' '*.ts' | on_input "$config/node_modules/.bin/oxlint" --deny-warnings \
 	--ignore-pattern '*.d.ts' # tsc writes those
 sources '*.js' '*.mjs' '*.cjs' '*.ts' | on_input "$config/node_modules/.bin/tsc" --noEmit --allowJs --checkJs --strict --skipLibCheck \

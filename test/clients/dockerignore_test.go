@@ -41,7 +41,7 @@ func TestDockerignore_PackagesAgreeWithDockersLibrary(t *testing.T) {
 from omnia_sandboxes._build_context import Ignored
 print(*(path in Ignored(text) for text, path in json.loads(sys.argv[1])))' "$1"`, string(encoded)))
 	typeScript := strings.Fields(ns.Run(`node --input-type=module --eval '
-import { Ignored } from "./clients/typescript/patterns.js";
+import { Ignored } from "./clients/typescript/ignored.js";
 console.log(...JSON.parse(process.argv[1]).map(([text, path]) => new Ignored(text).has(path)))' "$1"`, string(encoded)))
 
 	require.Len(t, python, len(cases))
