@@ -112,7 +112,7 @@ async function* limited(pieces) {
 }
 
 /**
- * Writes a tar.gz archive, and returns the hash that docs/use/snapshots.md, "The build cache", defines.
+ * Writes a tar.gz archive, and returns the hash that docs/reference/snapshots.md, "The build cache", defines.
  * @param {Context} context @param {fs.promises.FileHandle} archive @param {AbortSignal} [signal]
  */
 export async function pack(context, archive, signal) {

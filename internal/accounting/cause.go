@@ -12,7 +12,7 @@ import (
 // Cause is why a claim ends. Its reason is one of the constants below, or a lifecycle.ExpiryCause.
 type Cause struct{ Reason, Message string }
 
-// Reasons for which a claim ends before it expires. docs/operate/monitoring.md describes them.
+// Reasons for which a claim ends before it expires. docs/reference/telemetry.md describes them.
 const (
 	Released       = "Released"
 	Deleted        = "Deleted"

@@ -27,7 +27,7 @@ const (
 	maxMessage = 512
 )
 
-// Record describes a claim that has ended. Operators' scripts read its fields, which docs/operate/monitoring.md lists.
+// Record describes a claim that has ended. Operators' scripts read its fields: see docs/reference/telemetry.md.
 type Record struct {
 	Log       string    `json:"log"`
 	Namespace string    `json:"namespace"`

@@ -73,7 +73,7 @@ type contextPacker struct {
 	sources [][]string
 	ignored *patternmatcher.PatternMatcher
 	archive *tar.Writer
-	// hash follows docs/use/snapshots.md, "The build cache", so that all clients share their builds.
+	// hash follows docs/reference/snapshots.md, "The build cache", so that all clients share their builds.
 	hash hash.Hash
 }
 

@@ -22,7 +22,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/test/clients/harness"
 )
 
-// TestRevocation tries the table in docs/operate/access.md. The tests of pkg/gateway check the time that it takes.
+// TestRevocation tries the table in docs/reference/permissions.md. The tests of pkg/gateway check how long it takes.
 func TestRevocation(t *testing.T) {
 	t.Parallel()
 	ns := harness.NewNamespace(t, "--snapshots")

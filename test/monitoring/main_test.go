@@ -1,7 +1,7 @@
 // Package monitoring holds what Prometheus and Grafana are given, manifests/components/alerts and components/dashboard, to
 // what exists: Prometheus' own parser reads each expression, a real server and a real kube-apiserver tell each metric and
 // each label in it, and Prometheus' own engine says of each alert when it fires. It holds the table of metrics in
-// docs/operate/monitoring.md to the same servers. A real Prometheus scrapes the server, loads the rules and answers
+// docs/reference/telemetry.md to the same servers. A real Prometheus scrapes the server, loads the rules and answers
 // each panel's queries. The package refuses to run Grafana, and to judge whether a threshold is a good one.
 package monitoring
 
@@ -150,7 +150,7 @@ func haveHistory(t *testing.T, c *framework.Cluster) {
 	c.Session(t, namespace, "s", func(s *v1alpha1.AgentSession) bool { return s.Status.ReadyAt != nil })
 }
 
-const metricsPage = "docs/operate/monitoring.md"
+const metricsPage = "docs/reference/telemetry.md"
 
 // documented are the metrics of the table in metricsPage, with their labels.
 func documented(t *testing.T) map[string]sets.Set[string] {

@@ -119,7 +119,7 @@ class _Reader:
 
 
 def pack(folder: Path, dockerfile: Path, sources: Sequence[str], to: IO[bytes]) -> str:
-    """Writes a tar.gz archive, and returns the hash that docs/use/snapshots.md, "The build cache", defines."""
+    """Writes a tar.gz archive, and returns the hash defined in docs/reference/snapshots.md, "The build cache"."""
     digest = hashlib.sha256()
     with tarfile.open(fileobj=to, mode="w:gz", compresslevel=1) as archive:
         for name in select(folder, dockerfile, sources):

@@ -1,6 +1,6 @@
 # Fills the working folder with the files that the Go, Python and TypeScript clients must pack alike.
 # Each case in cases.json may run a script there, and then packs some sources. It expects these paths, in this order,
-# and the hash that docs/use/snapshots.md, "The build cache", defines.
+# and the hash that docs/reference/snapshots.md, "The build cache", defines.
 set -eu
 umask 022
 mkdir -p app/empty kinds order/a 'pages/[user-id]' pages/d src/vendor/lib

@@ -7,7 +7,7 @@ import pytest
 from omnia_sandboxes import SandboxError
 from omnia_sandboxes._evaluations.differences import KINDS, Difference, Policy
 
-PAGE = Path(__file__).parents[3] / "docs/use/evaluations.md"
+PAGE = Path(__file__).parents[3] / "docs/reference/evaluations.md"
 
 
 def test_the_manual_lists_every_difference():

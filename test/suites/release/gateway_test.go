@@ -96,7 +96,7 @@ func usesGoClient(a actor.Agent) {
 	// Only the replica that served these calls has all metrics.
 	metrics := a.Does(`for ip in $(kubectl get pods -n sandbox-system -l $1 -o 'jsonpath={..podIP}'); do curl -sS --noproxy '*' $ip:8081/metrics; done |
 		sed -n 's/^# TYPE \(sandbox_omnia_gateway\w*\).*/\1/p' | sort -u`, actor.OfGateway)
-	documented := a.Does(`grep -o 'sandbox_omnia_gateway\w*' "$ROOT/docs/operate/monitoring.md" | sort -u`)
+	documented := a.Does(`grep -o 'sandbox_omnia_gateway\w*' "$ROOT/docs/reference/telemetry.md" | sort -u`)
 	assert.Equal(a.T, documented, metrics, "the documented metrics")
 }
 

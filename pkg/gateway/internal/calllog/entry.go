@@ -42,7 +42,7 @@ const (
 	cancelled = "Cancelled"
 )
 
-// Entry is one line of the log. Operators' scripts read its fields, which docs/operate/monitoring.md lists.
+// Entry is one line of the log. Operators' scripts read its fields: see docs/reference/telemetry.md.
 type Entry struct {
 	Log       string    `json:"log"`
 	Time      time.Time `json:"time"`
