@@ -529,4 +529,5 @@ spec:
             summary: "{{ $value | humanize }} watches of {{ $labels.resource }} were ended because they did not keep up"
             description: >-
               Whoever watches gets its events late and lists again, which costs the server more still. A server without
-              processor time looks like this, and so does a client that does not read: docs/operate/monitoring.md, "Metrics".
+              processor time looks like this, and so does a client that does not read:
+              docs/reference/telemetry.md, "Metrics of the server".
