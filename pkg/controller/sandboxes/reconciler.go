@@ -2,8 +2,9 @@
 // that is lost. pkg/hostobjects builds the objects, and pkg/lifecycle decides in which phase the Sandbox is. The
 // package does not decide which claims get a Sandbox (controller/places does), and sends no write to a claim.
 //
-// steps.go lists the steps of a reconcile in order. Each is a type in a package below internal, with its own caches and
-// background tasks. The Reconciler writes the status after the last step, and when a step calls Work.Checkpoint.
+// steps.go lists the steps that keep a Sandbox running, in order. Each is a type in a package below internal, with its
+// own caches and background tasks, and so are suspension and removal. The Reconciler writes the status after the last
+// step, and when a step calls Work.Checkpoint.
 package sandboxes
 
 import (
@@ -41,7 +42,7 @@ type Findings = step.Findings
 // Reconciler reconciles Sandboxes.
 type Reconciler struct {
 	setup.Clusters
-	stages []stage
+	steps []listedStep
 
 	network    *network.Step
 	pods       *pods.Step
@@ -70,7 +71,7 @@ func newReconciler(to setup.Clusters, egress *proxies.Reconciler, found *Finding
 	r.restore = &restore.Step{Clusters: c, Pods: r.pods}
 	r.suspension = &suspension.Step{Clusters: c}
 	r.removal = &removal.Step{Clusters: c}
-	r.stages = r.listStages()
+	r.steps = r.listSteps()
 	return r
 }
 
@@ -109,19 +110,25 @@ func (r *Reconciler) advance(ctx context.Context, w *step.Work) error {
 	case err != nil:
 		return err
 	case ended:
-		w.RequeueAfter = 0
+		w.RequeueAfter = 0 // there is no owner to check again
 		return r.release(ctx, w, owner)
 	case s.Suspends():
 		return r.suspend(ctx, w)
-	case s.Status.Phase == v1alpha1.SandboxFailed, s.Status.Exit != nil:
-		// It is deleted once its claim is Failed too, by its pool, or by its session.
-	case w.Claim.Saved && w.Claim.Suspended && s.Status.Restarts != nil:
-		// Its operatingMode follows. Until then, its pod must not get its own snapshot.
-	default:
-		return r.keepRunning(ctx, w)
+	case awaitsOthers(w):
+		w.RequeueAfter = 0 // their write queues it
+		return nil
 	}
-	w.RequeueAfter = 0
-	return nil
+	return r.keepRunning(ctx, w)
+}
+
+// awaitsOthers reports whether the Sandbox must be left as it is until another controller writes to it.
+func awaitsOthers(w *step.Work) bool {
+	status := w.Sandbox.Status
+	// It is deleted once its claim is Failed too, by its pool, or by its session.
+	finished := status.Phase == v1alpha1.SandboxFailed || status.Exit != nil
+	// Its operatingMode follows. Until then, its pod must not get its own snapshot.
+	saved := w.Claim.Saved && w.Claim.Suspended && status.Restarts != nil
+	return finished || saved
 }
 
 func (r *Reconciler) cancelTasks(key client.ObjectKey) {
@@ -161,13 +168,13 @@ func (r *Reconciler) keepRunning(ctx context.Context, w *step.Work) (err error) 
 		span.Stands(string(s.UID), string(s.Status.Phase), v1alpha1.ReadyCondition(s.Status.Conditions).Reason)
 		span.End(utilerrors.FilterOut(err, func(err error) bool { return errors.Is(err, step.ErrChanged) }))
 	}()
-	if err := r.runStages(ctx, w); err != nil {
+	if err := r.runSteps(ctx, w); err != nil {
 		return err
 	}
 	if err := r.writeStatus(ctx, w); err != nil {
 		return err
 	}
-	r.hosts.Confirm(w.Stored)
+	r.hosts.SeekConfirmation(w.Stored)
 	return nil
 }
 

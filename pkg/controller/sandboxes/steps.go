@@ -11,26 +11,26 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
-// stage is a step, and the condition under which it runs.
-type stage struct {
+// listedStep is a step, and the condition under which it runs.
+type listedStep struct {
 	name string
 	when func(*step.Work) bool
 	run  step.Func
 }
 
-// listStages returns the steps of a Sandbox that is to run. Their order protects its isolation:
+// listSteps returns the steps of a Sandbox that is to run. Their order protects its isolation:
 //
 //   - No pod is created without its NetworkPolicy.
 //   - A reused pod is cleaned before it waits for anything else, so that the earlier claim's processes end.
 //   - A snapshot is restored only once the hosts and peers are in force, because it may start a command.
 //   - The Service leads to the pod only once that has its snapshot.
-func (r *Reconciler) listStages() []stage {
-	return []stage{
-		{"policy", unblocked, r.cleaning.DiscardUnless(r.network.EnsurePolicy)},
+func (r *Reconciler) listSteps() []listedStep {
+	return []listedStep{
+		{"policy", unblocked, r.cleaning.DiscardIfBlocked(r.network.EnsurePolicy)},
 		{"pod", unblocked, r.services.EnsureBeside(r.pods.Ensure)},
 		{"readiness", unblockedWithPod, r.readiness.Ask},
 		{"cleaning", unblockedWithPod, r.cleaning.Advance},
-		{"list of hosts", always, r.hosts.Follow},
+		{"list of hosts", withPolicy, r.hosts.Follow},
 		{"pod's status", unblockedWithPod, r.pods.Report},
 		{"hosts and peers", unblockedWithPod, together(r.hosts.Await, r.groups.Join)},
 		{"restore", unblockedWithPod, r.restore.Advance},
@@ -40,6 +40,7 @@ func (r *Reconciler) listStages() []stage {
 }
 
 func always(*step.Work) bool             { return true }
+func withPolicy(w *step.Work) bool       { return w.HasPolicy }
 func unblocked(w *step.Work) bool        { return !w.Seen.Obstacle.Exists() }
 func unblockedWithPod(w *step.Work) bool { return unblocked(w) && w.Pod != nil }
 
@@ -52,19 +53,19 @@ func together(first, second step.Func) step.Func {
 	}
 }
 
-// runStages runs the steps, and sets the Sandbox's phase from what they have seen.
-func (r *Reconciler) runStages(ctx context.Context, w *step.Work) error {
+// runSteps runs the steps, and sets the Sandbox's phase from what they have seen.
+func (r *Reconciler) runSteps(ctx context.Context, w *step.Work) error {
 	s := w.Sandbox
 	s.Status.PodIPs = nil // until its pod is seen
 	w.Seen.Starting = lifecycle.Starting(s, r.Clock.Now()) > 0
 	w.Seen.HoldsWork = lifecycle.HoldsWork(s)
-	for _, stage := range r.stages {
-		if !stage.when(w) {
+	for _, next := range r.steps {
+		if !next.when(w) {
 			continue
 		}
-		obstacle, err := stage.run(ctx, w)
+		obstacle, err := next.run(ctx, w)
 		if err != nil {
-			return fmt.Errorf("step %q: %w", stage.name, err)
+			return fmt.Errorf("step %q: %w", next.name, err)
 		}
 		w.Seen.Obstacle = cmp.Or(w.Seen.Obstacle, obstacle)
 	}

@@ -130,10 +130,10 @@ func TestMember_WaitsForItsHosts_AndGetsItsPeersMeanwhile(t *testing.T) {
 }
 
 func (w *world) swap(first, second string) {
-	stages := w.r.stages
-	i := slices.IndexFunc(stages, func(s stage) bool { return s.name == first })
-	j := slices.IndexFunc(stages, func(s stage) bool { return s.name == second })
-	stages[i], stages[j] = stages[j], stages[i]
+	steps := w.r.steps
+	i := slices.IndexFunc(steps, func(s listedStep) bool { return s.name == first })
+	j := slices.IndexFunc(steps, func(s listedStep) bool { return s.name == second })
+	steps[i], steps[j] = steps[j], steps[i]
 }
 
 func (w *world) change(change func(*v1alpha1.Sandbox)) {

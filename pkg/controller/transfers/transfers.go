@@ -1,4 +1,4 @@
-// Package transfers has the snapshot store take archives in the background, because that outlasts a reconcile.
+// Package transfers runs the orders that take snapshots in the background, because they outlast a reconcile.
 // Transfers end with the leader's term, and nothing about them is stored.
 package transfers
 

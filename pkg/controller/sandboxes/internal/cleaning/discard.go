@@ -17,9 +17,9 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/metrics"
 )
 
-// DiscardUnless returns a step that deletes an unclean Sandbox if the given step has an obstacle. The cleaning cannot
-// run then, and the earlier claim's processes must end all the same.
-func (r *Step) DiscardUnless(needed step.Func) step.Func {
+// DiscardIfBlocked returns a step that deletes an unclean Sandbox if the given step has an obstacle. The cleaning
+// cannot run then, and the earlier claim's processes must end all the same.
+func (r *Step) DiscardIfBlocked(needed step.Func) step.Func {
 	return func(ctx context.Context, w *step.Work) (lifecycle.Obstacle, error) {
 		obstacle, err := needed(ctx, w)
 		if obstacle.Exists() && w.Sandbox.Unclean() {

@@ -61,9 +61,9 @@ func (r *Step) Await(_ context.Context, w *step.Work) (lifecycle.Obstacle, error
 	return lifecycle.HostsUnconfirmed(list.Message), nil
 }
 
-// Confirm asks the proxy in the background about a Sandbox's list, unless that is in force. The proxy reads the list
-// from the store, so the status must have been written.
-func (r *Step) Confirm(stored *v1alpha1.Sandbox) {
+// SeekConfirmation asks the proxy in the background about a Sandbox's list, unless that is in force. The proxy reads
+// the list from the store, so the status must have been written.
+func (r *Step) SeekConfirmation(stored *v1alpha1.Sandbox) {
 	key := client.ObjectKeyFromObject(stored)
 	switch list := connections.ListID(stored); {
 	case list == "", stored.Status.Hosts.InForce, len(stored.Status.PodIPs) == 0, reuse.Idle(stored),

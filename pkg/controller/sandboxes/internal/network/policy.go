@@ -36,7 +36,7 @@ func New(c *setup.Clusters, egress *proxies.Reconciler, found *step.Findings) *S
 	return &Step{Clusters: c, proxies: egress, found: found, hostNetworked: expiring.NewExpiringWithClock(c.Clock)}
 }
 
-// EnsurePolicy creates or repairs the NetworkPolicy, and sets w.Egress and w.Policy.
+// EnsurePolicy creates or repairs the NetworkPolicy, and sets w.Egress, w.Policy and w.HasPolicy.
 func (r *Step) EnsurePolicy(ctx context.Context, w *step.Work) (lifecycle.Obstacle, error) {
 	s := w.Sandbox
 	egress, err := r.egressOf(ctx, r.Host, s)
@@ -47,7 +47,7 @@ func (r *Step) EnsurePolicy(ctx context.Context, w *step.Work) (lifecycle.Obstac
 	live := &networkingv1.NetworkPolicy{}
 	w.Egress = egress
 	w.Policy = built
-	return objects.Ensure(ctx, r.Clusters, s, &objects.Part{
+	obstacle, err := objects.Ensure(ctx, r.Clusters, s, &objects.Part{
 		Kind: "NetworkPolicy", Built: built, Live: live, MayBeMissing: w.Resumes,
 		Same:    func() bool { return hostobjects.SameNetworkPolicy(built, live) },
 		Restore: func() { live.Spec = built.Spec },
@@ -62,6 +62,8 @@ func (r *Step) EnsurePolicy(ctx context.Context, w *step.Work) (lifecycle.Obstac
 		Outdated: func() bool { return outdated(s, built, live) },
 		Updated:  func() { r.recordUpdated(s, built) },
 	})
+	w.HasPolicy = err == nil && !obstacle.Exists()
+	return obstacle, err
 }
 
 // outdated reports whether a change of an allowed Service or of the proxy's address can explain how live differs.

@@ -93,7 +93,7 @@ func LivePod(ctx context.Context, host setup.Cluster, s *v1alpha1.Sandbox) (*cor
 	pod := &corev1.Pod{}
 	err := host.Live.Get(ctx, step.PodKey(s), pod)
 	if client.IgnoreNotFound(err) != nil {
-		return nil, fmt.Errorf("looking for the last pod of Sandbox %s/%s: %w", s.Namespace, s.Name, err)
+		return nil, fmt.Errorf("looking for the pod of Sandbox %s/%s: %w", s.Namespace, s.Name, err)
 	}
 	if err != nil || hostobjects.OwnerOf(s, pod) != hostobjects.Own { // another pod may have taken its name
 		return nil, nil

@@ -86,11 +86,16 @@ func (r *Step) ensure(ctx context.Context, w *step.Work) (_ *corev1.Pod, _ lifec
 func (r *Step) find(ctx context.Context, s *v1alpha1.Sandbox) (*corev1.Pod, error) {
 	pod := &corev1.Pod{}
 	err := r.Host.Get(ctx, step.PodKey(s), pod)
-	if apierrors.IsNotFound(err) && hadPod(s) { // a pod that has lost its label runs without its NetworkPolicy
+	if apierrors.IsNotFound(err) && hadPod(s) {
+		// The cache may lag behind. Or the pod has lost the label that the cache and the NetworkPolicy select, and
+		// still runs.
 		pod, err = objects.LivePod(ctx, r.Host, s)
 	}
-	if err != nil || pod == nil || s.Status.PodUID != "" && s.Status.PodUID != pod.UID {
+	if err != nil || pod == nil {
 		return nil, client.IgnoreNotFound(err)
+	}
+	if s.Status.PodUID != "" && s.Status.PodUID != pod.UID {
+		return nil, nil
 	}
 	return pod, nil
 }

@@ -113,7 +113,8 @@ type podOfSandbox struct {
 	pod     string
 }
 
-// ReplaceWithImage replaces w.Pod by a pod with the first of these ways to an image that the API server admits.
+// ReplaceWithImage deletes w.Pod, and creates a pod with the first of these ways to an image that the API server
+// admits. The next reconcile observes the new pod.
 func (r *Step) ReplaceWithImage(ctx context.Context, w *step.Work, ways []imageid.Source) (lifecycle.Obstacle, error) {
 	r.fallbacks.Set(podOfSandbox{w.Sandbox.UID, hostobjects.NextPodName(w.Sandbox)}, ways, fallbacksTTL)
 	_, obstacle, err := r.replace(ctx, w, w.Pod)

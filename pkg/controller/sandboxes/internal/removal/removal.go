@@ -70,7 +70,9 @@ func (r *Step) RemoveLeftovers(ctx context.Context, key client.ObjectKey) error 
 	if err != nil {
 		return err
 	}
-	if policy, err := objects.Policy(ctx, r.Host, key); err != nil || policy == nil && len(others) == 0 {
+	policy, err := objects.Policy(ctx, r.Host, key)
+	nothingLeft := policy == nil && len(others) == 0
+	if err != nil || nothingLeft {
 		return err
 	}
 	err = r.Own.Live.Get(ctx, key, &v1alpha1.Sandbox{})

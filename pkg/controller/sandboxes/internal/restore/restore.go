@@ -26,7 +26,7 @@ import (
 type Step struct {
 	*setup.Clusters
 	Pods *pods.Step
-	// Restores has the orders to the snapshot store, with the number of bytes that it has copied.
+	// Restores has the orders to the snapshot store, whose progress is in bytes.
 	Restores tasks.Table[v1alpha1.RestoredContainer, int64]
 }
 
@@ -115,7 +115,7 @@ func (o restoreOrder) attempt(ctx context.Context, progress func(int64)) (int64,
 		err = restoreFailure(o.snapshot.Name, v1alpha1.ReasonRestoreFailed, err.Error())
 	default:
 	}
-	return snapshot.Status.Bytes, err
+	return 0, err
 }
 
 // readSnapshot also checks the class, which may have changed since the claim was created.

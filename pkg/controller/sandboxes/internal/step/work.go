@@ -22,8 +22,9 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
-// Func is a step. It changes the Sandbox's status only in memory. An obstacle keeps the later steps from running, and
-// becomes the reason why the Sandbox is not Ready. An error ends the reconcile without a write of the status.
+// Func is a step. It changes the Sandbox's status in memory. The first obstacle becomes the reason why the Sandbox is
+// not Ready, and blocks the steps that depend on this one. An error ends the reconcile, and discards the changes since
+// the last checkpoint.
 type Func func(context.Context, *Work) (lifecycle.Obstacle, error)
 
 // Work is the state of one reconcile.
@@ -40,11 +41,12 @@ type Work struct {
 	// The steps set the remaining fields.
 
 	Egress *Egress
-	// Policy is the NetworkPolicy that the Sandbox should have.
-	Policy *networkingv1.NetworkPolicy
+	// Policy is the NetworkPolicy that the Sandbox should have, and HasPolicy means that it has it.
+	Policy    *networkingv1.NetworkPolicy
+	HasPolicy bool
 	// Pod is nil while the Sandbox has none.
 	Pod *corev1.Pod
-	// ClusterIP is the address of the Sandbox's Service; empty until there is one.
+	// ClusterIP is the address of the Sandbox's Service, or of an enrolment's pod; empty until there is one.
 	ClusterIP string
 	Seen      lifecycle.Observed
 	// RequeueAfter is the delay of a requeue for a change that no event reports; zero if there is none.
@@ -67,7 +69,7 @@ type Egress struct {
 // Key returns the Sandbox's namespace and name.
 func (w *Work) Key() client.ObjectKey { return client.ObjectKeyFromObject(w.Sandbox) }
 
-// RequeueIn has the Sandbox reconciled again after the shortest of these delays at the latest. It ignores zero.
+// RequeueIn requeues the Sandbox after the shortest positive delay, unless an earlier requeue is due.
 func (w *Work) RequeueIn(delays ...time.Duration) {
 	w.RequeueAfter = setup.Soonest(w.RequeueAfter, setup.Soonest(delays...))
 }
