@@ -109,7 +109,7 @@ test-approval test-full-root test-groups test-hosts test-images test-reuse test-
 test-install: SUITE_ARGS := ./test/monitoring -p=1
 test-upgrade-format-%: SUITE_ARGS := -earlier
 
-# The suites of make test, beside verify.
+# The suites of make test, beside verify-quick.
 
 # The tests of test/suites/NAME all need a cluster, and linking them only to skip them is slow.
 .PHONY: unit
@@ -285,7 +285,15 @@ $(1); status=$$?; go run ./hack/cluster down && exit $$status
 endef
 
 .PHONY: verify
-verify: verify-format verify-tidy verify-generated verify-docs verify-lint verify-scripts verify-macos verify-compat verify-vulnerabilities ## Check format, lint, generated files, compatibility with all releases, and known vulnerabilities
+verify: verify-quick verify-slow ## Check format, lint, generated files, compatibility with all releases, and known vulnerabilities
+
+.PHONY: verify-quick
+verify-quick: verify-format verify-tidy verify-docs verify-lint verify-scripts verify-compat ## Run the checks of make test
+
+# These build further tools or compile the dependencies again, and seldom find anything. Somebody who forgets
+# make generate is caught by verify-docs too.
+.PHONY: verify-slow
+verify-slow: verify-generated verify-macos verify-vulnerabilities ## Check the generated code, the build for macOS, and known vulnerabilities
 
 .PHONY: verify-format
 verify-format:

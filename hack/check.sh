@@ -24,7 +24,8 @@ if ((${#packages[@]})); then
 	lint "${packages[@]}"
 	go test -short "${packages[@]}"
 fi
-if touches '(^|/)go\.(mod|sum)$'; then make --no-print-directory verify-tidy; fi
+if touches '(^|/)go\.(mod|sum)$'; then make --no-print-directory verify-tidy verify-vulnerabilities; fi
+if touches '^(apis|generated)/'; then make --no-print-directory verify-generated; fi
 if touches '^hack/release/'; then make --no-print-directory verify-lint-release test-release-tool; fi
 if touches '\.(py|js|mjs|cjs|ts)$'; then hack/verify-scripts.sh; fi
 if touches '^clients/'; then clients/test/run.sh; fi

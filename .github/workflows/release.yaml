@@ -11,8 +11,13 @@ jobs:
   test:
     uses: ./.github/workflows/test.yaml
 
+  verify:
+    uses: ./.github/workflows/make.yaml
+    with:
+      target: verify-slow
+
   release:
-    needs: test
+    needs: [test, verify]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     permissions:

@@ -68,3 +68,4 @@ jobs:
           - test-upgrade-format-4
           - test-upgrade-format-5
           - test-webapps
+          - verify-slow
