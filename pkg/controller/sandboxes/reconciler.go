@@ -21,13 +21,13 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/proxies"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes/internal/cleaning"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes/internal/groups"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes/internal/hosts"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes/internal/network"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes/internal/pods"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes/internal/readiness"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes/internal/removal"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes/internal/restore"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes/internal/rosters"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes/internal/services"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes/internal/step"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes/internal/suspension"
@@ -50,7 +50,7 @@ type Reconciler struct {
 	readiness  *readiness.Step
 	cleaning   *cleaning.Step
 	hosts      *hosts.Step
-	groups     *groups.Step
+	rosters    *rosters.Step
 	restore    *restore.Step
 	suspension *suspension.Step
 	removal    *removal.Step
@@ -67,7 +67,7 @@ func newReconciler(to setup.Clusters, egress *proxies.Reconciler, found *Finding
 	r.readiness = readiness.New(c)
 	r.cleaning = cleaning.New(c, egress)
 	r.hosts = &hosts.Step{AskProxy: egress.ConfirmHosts}
-	r.groups = &groups.Step{Clusters: c}
+	r.rosters = &rosters.Step{Clusters: c}
 	r.restore = &restore.Step{Clusters: c, Pods: r.pods}
 	r.suspension = &suspension.Step{Clusters: c}
 	r.removal = &removal.Step{Clusters: c}
@@ -134,7 +134,7 @@ func awaitsOthers(w *step.Work) bool {
 func (r *Reconciler) cancelTasks(key client.ObjectKey) {
 	r.cleaning.Orders.Forget(key)
 	r.hosts.Confirmations.Forget(key)
-	r.groups.Rosters.Forget(key)
+	r.rosters.Deliveries.Forget(key)
 	r.restore.Restores.Forget(key)
 }
 

@@ -32,7 +32,7 @@ func (r *Reconciler) listSteps() []listedStep {
 		{"cleaning", unblockedWithPod, r.cleaning.Advance},
 		{"list of hosts", withPolicy, r.hosts.Follow},
 		{"pod's status", unblockedWithPod, r.pods.Report},
-		{"hosts and peers", unblockedWithPod, together(r.hosts.Await, r.groups.Join)},
+		{"hosts and peers", unblockedWithPod, together(r.hosts.Await, r.rosters.Join)},
 		{"restore", unblockedWithPod, r.restore.Advance},
 		{"route", unblockedWithPod, r.services.Route},
 		{"network's status", always, r.network.Report},

@@ -176,7 +176,7 @@ func memberWorld(t *testing.T) restoreWorld {
 	})
 	ended, cancel := context.WithCancel(t.Context())
 	cancel() // so that no roster is sent to the pod's made-up address
-	require.NoError(t, w.r.groups.Rosters.Start(ended, nil))
+	require.NoError(t, w.r.rosters.Deliveries.Start(ended, nil))
 	w.claimsSnapshot()
 	w.opens()
 	return w

@@ -18,9 +18,9 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/proxies"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes/internal/cleaning"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes/internal/groups"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes/internal/network"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes/internal/objects"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes/internal/rosters"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
@@ -68,7 +68,7 @@ func Add(ctx context.Context, to setup.Clusters, egress *proxies.Reconciler, fou
 		WatchesRawSource(r.readiness).
 		WatchesRawSource(&r.restore.Restores).
 		WatchesRawSource(&r.cleaning.Orders).
-		WatchesRawSource(&r.groups.Rosters).
+		WatchesRawSource(&r.rosters.Deliveries).
 		WatchesRawSource(&r.hosts.Confirmations).
 		Complete(r)
 	if err != nil {
@@ -91,7 +91,7 @@ func addIndexes(ctx context.Context, to setup.Clusters) error {
 		{to.Host, &discoveryv1.EndpointSlice{}, objects.BySandbox, objects.SandboxBucket},
 		{to.Host, &networkingv1.NetworkPolicy{}, network.BySelected, network.Selected},
 		{to.Own, &v1alpha1.Sandbox{}, byAllowedService, allowedServices},
-		{to.Own, &v1alpha1.Sandbox{}, groups.ByUID, groups.UIDOf},
+		{to.Own, &v1alpha1.Sandbox{}, rosters.ByGroup, rosters.GroupUID},
 		{to.Own, &v1alpha1.SandboxClaim{}, cleaning.ByAwaitedPod, cleaning.AwaitedPod},
 	} {
 		if err := index.in.Cache.IndexField(ctx, index.object, index.by, index.values); err != nil {
@@ -158,7 +158,7 @@ func podPriority(_ *corev1.Pod, listed bool) int {
 func (r *Reconciler) withGroup(ctx context.Context, pod *corev1.Pod) []reconcile.Request {
 	requests := sandboxOf(ctx, pod)
 	if uid := pod.Labels[v1alpha1.LabelGroup]; uid != "" {
-		requests = append(requests, r.requests(ctx, client.MatchingFields{groups.ByUID: uid})...)
+		requests = append(requests, r.requests(ctx, client.MatchingFields{rosters.ByGroup: uid})...)
 	}
 	return requests
 }

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	networkingv1 "k8s.io/api/networking/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -91,11 +92,12 @@ func Policy(ctx context.Context, host client.Reader, key client.ObjectKey) (*net
 // lacks a pod that has lost its label.
 func LivePod(ctx context.Context, host setup.Cluster, s *v1alpha1.Sandbox) (*corev1.Pod, error) {
 	pod := &corev1.Pod{}
-	err := host.Live.Get(ctx, step.PodKey(s), pod)
-	if client.IgnoreNotFound(err) != nil {
+	switch err := host.Live.Get(ctx, step.PodKey(s), pod); {
+	case apierrors.IsNotFound(err):
+		return nil, nil
+	case err != nil:
 		return nil, fmt.Errorf("looking for the pod of Sandbox %s/%s: %w", s.Namespace, s.Name, err)
-	}
-	if err != nil || hostobjects.OwnerOf(s, pod) != hostobjects.Own { // another pod may have taken its name
+	case hostobjects.OwnerOf(s, pod) != hostobjects.Own: // another pod has taken its name
 		return nil, nil
 	}
 	return pod, nil

@@ -1,6 +1,6 @@
-// Package groups sends each member of a group the addresses of its peers. Nothing is stored: a new leader sends them
+// Package rosters sends each member of a group the addresses of its peers. Nothing is stored: a new leader sends them
 // again.
-package groups
+package rosters
 
 import (
 	"context"
@@ -20,11 +20,11 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
-// ByUID indexes Sandboxes by UIDOf.
-const ByUID = "group"
+// ByGroup indexes Sandboxes by GroupUID.
+const ByGroup = "group"
 
-// UIDOf returns the UID of a Sandbox's group, if it has one.
-func UIDOf(object client.Object) []string {
+// GroupUID returns the UID of a Sandbox's group, if it has one.
+func GroupUID(object client.Object) []string {
 	if group := object.(*v1alpha1.Sandbox).Spec.Group; group != nil {
 		return []string{string(group.UID)}
 	}
@@ -34,8 +34,8 @@ func UIDOf(object client.Object) []string {
 // Step joins Sandboxes to their groups.
 type Step struct {
 	*setup.Clusters
-	// Rosters has the names that were last sent to each member.
-	Rosters tasks.Table[delivery, tasks.None]
+	// Deliveries has the roster that was last sent to each member.
+	Deliveries tasks.Table[delivery, tasks.None]
 }
 
 // delivery identifies a roster that is sent to a container.
@@ -46,7 +46,7 @@ type delivery struct{ containerID, roster string }
 func (r *Step) Join(ctx context.Context, w *step.Work) (lifecycle.Obstacle, error) {
 	s := w.Sandbox
 	if s.Spec.Group == nil || !hostobjects.PodReady(w.Pod) {
-		r.Rosters.Forget(w.Key())
+		r.Deliveries.Forget(w.Key())
 		return lifecycle.Obstacle{}, nil
 	}
 	pods, err := r.podsOf(ctx, s.Spec.Group)
@@ -56,10 +56,10 @@ func (r *Step) Join(ctx context.Context, w *step.Work) (lifecycle.Obstacle, erro
 	pods[s.Spec.Group.Member] = w.Pod
 	roster, incomplete := hostobjects.Roster(s.Spec.Group, pods)
 	due := delivery{s.Status.Use.ContainerID, fmt.Sprint(roster)}
-	sent := r.Rosters.Get(w.Key(), due)
+	sent := r.Deliveries.Get(w.Key(), due)
 	if sent == nil {
 		sent = &tasks.State[tasks.None]{}
-		r.Rosters.Run(w.Key(), due, r.send(s, w.Pod, roster))
+		r.Deliveries.Run(w.Key(), due, r.send(s, w.Pod, roster))
 	}
 	switch {
 	case w.Stored.Status.Phase == v1alpha1.SandboxReady && reuse.Serves(w.Stored, w.Pod):
@@ -73,7 +73,7 @@ func (r *Step) Join(ctx context.Context, w *step.Work) (lifecycle.Obstacle, erro
 // podsOf returns a group's current pods by the names of their members. They belong to the cache.
 func (r *Step) podsOf(ctx context.Context, group *v1alpha1.GroupMembership) (map[string]*corev1.Pod, error) {
 	var members v1alpha1.SandboxList
-	err := r.Own.List(ctx, &members, client.MatchingFields{ByUID: string(group.UID)}, client.UnsafeDisableDeepCopy)
+	err := r.Own.List(ctx, &members, client.MatchingFields{ByGroup: string(group.UID)}, client.UnsafeDisableDeepCopy)
 	if err != nil {
 		return nil, fmt.Errorf("listing the Sandboxes of a group: %w", err)
 	}
