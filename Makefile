@@ -107,6 +107,7 @@ $(filter-out test-oldest-kubernetes test-services,$(FOLDER_SUITES)): test-%: tes
 
 test-approval test-full-root test-groups test-hosts test-images test-reuse test-smoke test-snapshots test-templates: SUITE_ARGS := -parallel=4
 test-install: SUITE_ARGS := ./test/monitoring -p=1
+test-network: SUITE_ARGS := -parallel=3
 test-upgrade-format-%: SUITE_ARGS := -earlier
 
 # The suites of make test, beside verify-quick.
@@ -187,6 +188,7 @@ test-isolation: test-cluster ## Attack sandboxes in real pods from within, and p
 test-coding-agent: ## Work in a Debian sandbox through the gateway, with other people's clients
 test-full-root: ## Install Debian's packages as full root, and choose a sandbox's image, size and network
 test-hosts: ## Give sandboxes lists of hosts, and replace them during downloads and restarts of the proxy
+test-network: ## Run other people's HTTP clients in sandboxes with a transparent network
 test-groups: ## Create groups of real sandboxes, and replace their members' pods
 test-snapshots: ## Take snapshots of real sandboxes, restore them, and fork a running PostgreSQL
 test-templates: ## Build Dockerfiles in real sandboxes, also while the server and the gateway are killed
@@ -250,9 +252,12 @@ screenshots: test-cluster test-prepare ## Take a picture of each view of kubectl
 
 FUZZ_TARGETS := FuzzValidateSandboxAcquire FuzzSandboxTouch FuzzValidateSandboxRelease FuzzValidateSandboxSync FuzzValidateSandboxClass FuzzValidateSandboxClaim
 .PHONY: fuzz
-fuzz: ## Send random bodies and Dockerfiles to what decodes and validates them, each kind for FUZZ_TIME=10m
+fuzz: ## Send random bodies, Dockerfiles, DNS queries and certificate stores to what decodes and validates them, each kind for FUZZ_TIME=10m
 	for target in $(FUZZ_TARGETS); do go test ./apis/sandbox/validation -run='^$$' -fuzz="^$$target\$$" -fuzztime=$(or $(FUZZ_TIME),10m) || exit 1; done
 	go test ./pkg/dockerfile -run='^$$' -fuzz=FuzzConvert -fuzztime=$(or $(FUZZ_TIME),10m)
+	go test ./internal/nameserver -run='^$$' -fuzz=FuzzRespond -fuzztime=$(or $(FUZZ_TIME),10m)
+	go test ./pkg/egress -run='^$$' -fuzz=FuzzOnlyAllowedNames -fuzztime=$(or $(FUZZ_TIME),10m)
+	go test ./pkg/toolserver/internal/systemtrust -run='^$$' -fuzz=FuzzWithout -fuzztime=$(or $(FUZZ_TIME),10m)
 
 .PHONY: test-files
 test-files: ## Kill copies, promotions, proposals, merges and undos between system calls, and count what was lost (KILLS=5000; SEED=n to replay)

@@ -36,6 +36,7 @@ jobs:
           - test-full-root
           - test-groups
           - test-hosts
+          - test-network
           - test-services
           - test-gvisor
           - test-ha

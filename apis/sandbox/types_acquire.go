@@ -174,12 +174,13 @@ type SandboxProxyOptions struct {
 }
 
 type SandboxPlan struct {
-	Image          string
-	Resources      corev1.ResourceRequirements
-	FullRoot       bool
-	Evaluations    bool
-	User           string
-	WorkingDir     string
-	Hosts          []string
-	AllPublicHosts bool
+	Image              string
+	Resources          corev1.ResourceRequirements
+	FullRoot           bool
+	Evaluations        bool
+	User               string
+	WorkingDir         string
+	Hosts              []string
+	AllPublicHosts     bool
+	TransparentNetwork bool
 }

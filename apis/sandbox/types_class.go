@@ -44,40 +44,41 @@ type ClusterSandboxClassSpec struct {
 }
 
 type SandboxClassSpec struct {
-	Image             string
-	ImagePullPolicy   corev1.PullPolicy
-	ImagePullSecrets  []corev1.LocalObjectReference
-	Args              []string
-	Env               []EnvVar
-	FullRoot          bool
-	Snapshots         bool
-	Evaluations       bool
-	AllowedSettings   *AllowedSettings
-	User              *ClassUser
-	UserNamespace     UserNamespaceMode
-	WorkingDir        string
-	Hostname          string
-	Ports             []ClassPort
-	ToolServer        *ToolServer
-	GatewayOnly       bool
-	Reuse             bool
-	Readiness         *Readiness
-	Filesystem        *Filesystem
-	SuspendIdle       bool
-	Resources         corev1.ResourceRequirements
-	Trusted           bool
-	RuntimeClassName  *string
-	NodeSelector      map[string]string
-	Tolerations       []corev1.Toleration
-	NodeAffinity      *corev1.NodeAffinity
-	PriorityClassName string
-	PodLabels         map[string]string
-	PodAnnotations    map[string]string
-	Egress            *Egress
-	Mounts            []ClassMount
-	Connections       []ClassConnection
-	View              *View
-	Enrolment         *ClassEnrolment
+	Image              string
+	ImagePullPolicy    corev1.PullPolicy
+	ImagePullSecrets   []corev1.LocalObjectReference
+	Args               []string
+	Env                []EnvVar
+	FullRoot           bool
+	Snapshots          bool
+	Evaluations        bool
+	TransparentNetwork bool
+	AllowedSettings    *AllowedSettings
+	User               *ClassUser
+	UserNamespace      UserNamespaceMode
+	WorkingDir         string
+	Hostname           string
+	Ports              []ClassPort
+	ToolServer         *ToolServer
+	GatewayOnly        bool
+	Reuse              bool
+	Readiness          *Readiness
+	Filesystem         *Filesystem
+	SuspendIdle        bool
+	Resources          corev1.ResourceRequirements
+	Trusted            bool
+	RuntimeClassName   *string
+	NodeSelector       map[string]string
+	Tolerations        []corev1.Toleration
+	NodeAffinity       *corev1.NodeAffinity
+	PriorityClassName  string
+	PodLabels          map[string]string
+	PodAnnotations     map[string]string
+	Egress             *Egress
+	Mounts             []ClassMount
+	Connections        []ClassConnection
+	View               *View
+	Enrolment          *ClassEnrolment
 }
 
 type EnvVar struct {

@@ -39,6 +39,7 @@ type BrowserSession struct {
 type ConnectionAccess struct {
 	Hosts             []string
 	AllPublicHosts    bool
+	Transparent       bool
 	Port              int32
 	TLS               TLSMode
 	Requests          []RequestRule
@@ -51,7 +52,10 @@ const TLSPassthrough TLSMode = "Passthrough"
 
 type ClientCredentials string
 
-const ClientCredentialsKeep ClientCredentials = "Keep"
+const (
+	ClientCredentialsRemove ClientCredentials = "Remove"
+	ClientCredentialsKeep   ClientCredentials = "Keep"
+)
 
 type RequestRule struct {
 	Methods   []string

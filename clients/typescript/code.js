@@ -30,7 +30,7 @@ const maxResultBytes = 64 << 20;
  *   interrupted, and ContextDied that its variables are gone.
  * @property {boolean} truncated Something is missing: stdout and stderr hold at most the last MiB each, and results
  *   64 MiB.
- * @property {string} [notice] Which files or processes the sandbox has lost since the last call, and why.
+ * @property {string} [notice] What the sandbox has lost since the last call, or which hosts it was refused.
  */
 /**
  * @typedef {object} CodeOptions

@@ -203,7 +203,7 @@
  * @property {boolean} truncated The beginning of stdout or stderr is missing: each holds at most the last
  *   maxOutputBytes.
  * @property {boolean} [outOfMemory] A process was killed at the sandbox's memory limit while the command ran.
- * @property {string} [notice] Which files or processes the sandbox has lost since the last call, and why.
+ * @property {string} [notice] What the sandbox has lost since the last call, or which hosts it was refused.
  * @property {boolean} [outputMayBeMissing] A process that the command started still had the output open when the
  *   command ended. What that process writes later is discarded.
  */

@@ -26,6 +26,7 @@ const usage = `usage: sandbox-tools serve [--addr=:PORT] [--workdir=DIR] [--shel
                            [--disk=DIR [--disk-limit=N]] [--full-root [--user=NAME] [--uid=N] [--sudo]]
                            [--snapshots=UID [--snapshot-volume=DIR]... [--await-snapshot]]
                            [--reuse=KEY [--reuse-volume=DIR]...]
+                           [--name-server [--name-proxy=ADDRESS] [--name=NAME=IP]... [--name-forward=ADDRESS]...]
        sandbox-tools add-user --to=DIR [--name=NAME] [--home=DIR] [--report=FILE]
        sandbox-tools exec [--use=N] -- COMMAND [ARG...]
        sandbox-tools prepare [--install=DIR] [--volume=DIR --task=JSON]

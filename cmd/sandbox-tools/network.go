@@ -8,7 +8,10 @@ import (
 	"flag"
 	"fmt"
 	"net"
+	"net/netip"
+	"strings"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/nameserver"
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
@@ -102,10 +105,30 @@ func (n *network) finish(trusted []*x509.Certificate, err error) task.Answer {
 	if n.proxy == "" {
 		return answer
 	}
-	if err := errors.Join(trust.Write(n.bundle, trusted), trust.ConfigureApt(n.bundle, n.bundle)); err != nil {
+	err = errors.Join(trust.Write(n.bundle, trusted), trust.ConfigureApt(n.bundle, n.bundle),
+		trust.ConfigureWget(n.bundle, n.bundle))
+	if err != nil {
 		return task.Answer{Reason: task.ReasonFileError, Message: "writing the trusted certificates: " + err.Error()}
 	}
 	return answer
+}
+
+// addNameServerFlags declares the flags that configure serve's name server.
+func addNameServerFlags(flags *flag.FlagSet) *nameserver.Config {
+	config := &nameserver.Config{Known: map[string]netip.Addr{}}
+	flags.TextVar(&config.Proxy, "name-proxy", netip.AddrPort{}, "IP:port of the egress proxy that the name server asks")
+	flags.Func("name", "NAME=IP that the name server knows; may be repeated", func(value string) (err error) {
+		name, address, _ := strings.Cut(value, "=")
+		config.Known[name], err = netip.ParseAddr(address)
+		return err
+	})
+	flags.Func("name-forward", "IP:port of a name server for all other names; may be repeated", func(value string) error {
+		address, err := netip.ParseAddrPort(value)
+		config.Forward = append(config.Forward, address)
+		return err
+	})
+	flags.StringVar(&config.ClusterDomain, "cluster-domain", "", "domain of the cluster's Services")
+	return config
 }
 
 // reachCommand fails unless a port accepts a connection, or the name server answers.

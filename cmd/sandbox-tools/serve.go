@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"syscall"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/nameserver"
 	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver"
@@ -29,6 +30,8 @@ func serveCommand(flags *flag.FlagSet) func() error {
 	flags.StringVar(&o.ControlHash, "control-hash", "", "SHA-256 of the secret with which the server may shorten that wait")
 	var wait network
 	wait.addProxyFlags(flags)
+	servesNames := flags.Bool("name-server", false, "answer DNS queries at "+nameserver.IP)
+	names := addNameServerFlags(flags)
 	flags.BoolVar(&o.AwaitVariables, "await-variables", false, "refuse commands until the server has sent the variables of the claim")
 	flags.BoolVar(&o.FullRoot, "full-root", false,
 		"run each request as the user whom it names, and start in the current folder unless --workdir is given")
@@ -59,6 +62,9 @@ func serveCommand(flags *flag.FlagSet) func() error {
 	return func() error {
 		if o.FullRoot && !isSet(flags, "workdir") {
 			o.Workdir = ""
+		}
+		if *servesNames {
+			o.NameServer = names
 		}
 		if wait.proxy != "" {
 			if o.Canary == "" || wait.bundle == "" {

@@ -1740,6 +1740,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundConnection(ref common.Ref
 							Format:      "",
 						},
 					},
+					"transparent": {
+						SchemaProps: spec.SchemaProps{
+							Description: "transparent has the proxy change as little as it can. It passes TLS through, unless the sandbox has a list of hosts, or another Connection with requests or credentials. It sends plain HTTP to port 80, and uses TLS only if that port is closed. It requires allPublicHosts, and rules out requests, another port and clientCredentials: Remove.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 					"port": {
 						SchemaProps: spec.SchemaProps{
 							Description: "port is the port on the hosts. Defaults to 443. The connection to it always uses TLS.",
@@ -2923,6 +2930,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 							Format:      "",
 						},
 					},
+					"transparentNetwork": {
+						SchemaProps: spec.SchemaProps{
+							Description: "transparentNetwork lets programs reach the allowed hosts without proxy variables: the tool server is their name server, on port 53 of 127.0.0.11. With fullRoot, the system's certificate store trusts the egress proxy. It requires toolServer. A sandbox keeps the variables if it has a runtimeClassName without fullRoot, or a Connection whose port is not 443.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 					"allowedSettings": {
 						SchemaProps: spec.SchemaProps{
 							Description: "allowedSettings lets a request choose another image or size. It requires toolServer.",
@@ -3272,6 +3286,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionAccess(ref common.Re
 							Format:      "",
 						},
 					},
+					"transparent": {
+						SchemaProps: spec.SchemaProps{
+							Description: "transparent has the proxy change as little as it can. It passes TLS through, unless the sandbox has a list of hosts, or another Connection with requests or credentials. It sends plain HTTP to port 80, and uses TLS only if that port is closed. It requires allPublicHosts, and rules out requests, another port and clientCredentials: Remove.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 					"port": {
 						SchemaProps: spec.SchemaProps{
 							Description: "port is the port on the hosts. Defaults to 443. The connection to it always uses TLS.",
@@ -3611,6 +3632,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref common.Refe
 					"allPublicHosts": {
 						SchemaProps: spec.SchemaProps{
 							Description: "allPublicHosts is an alternative to hosts that allows every DNS name with a public address, except the hosts that another Connection of the sandbox names. It cannot be combined with credentials, browserSession or tls: Passthrough.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"transparent": {
+						SchemaProps: spec.SchemaProps{
+							Description: "transparent has the proxy change as little as it can. It passes TLS through, unless the sandbox has a list of hosts, or another Connection with requests or credentials. It sends plain HTTP to port 80, and uses TLS only if that port is closed. It requires allPublicHosts, and rules out requests, another port and clientCredentials: Remove.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -7413,6 +7441,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 							Format:      "",
 						},
 					},
+					"transparentNetwork": {
+						SchemaProps: spec.SchemaProps{
+							Description: "transparentNetwork lets programs reach the allowed hosts without proxy variables: the tool server is their name server, on port 53 of 127.0.0.11. With fullRoot, the system's certificate store trusts the egress proxy. It requires toolServer. A sandbox keeps the variables if it has a runtimeClassName without fullRoot, or a Connection whose port is not 443.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
 					"allowedSettings": {
 						SchemaProps: spec.SchemaProps{
 							Description: "allowedSettings lets a request choose another image or size. It requires toolServer.",
@@ -8660,6 +8695,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPlan(ref common.Referen
 					"allPublicHosts": {
 						SchemaProps: spec.SchemaProps{
 							Description: "allPublicHosts is true if one of its Connections allows all public hosts.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+					"transparentNetwork": {
+						SchemaProps: spec.SchemaProps{
+							Description: "transparentNetwork is true if its programs need no proxy variables.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},

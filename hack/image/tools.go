@@ -4,7 +4,7 @@ package image
 // of its egress proxy in the folder, and finds them by the links. Package pkg/egress/trust has the names.
 func Tools(reference string) Spec {
 	links := map[string]string{}
-	for _, file := range []string{"ca-bundle.crt", "ca-bundle.p12", "apt.conf"} {
+	for _, file := range []string{"ca-bundle.crt", "ca-bundle.p12", "ca-added.crt", "apt.conf", "wgetrc"} {
 		links["/"+file] = "trust/" + file
 	}
 	return Spec{Reference: reference, Folders: []string{"/trust"}, Links: links}

@@ -9,13 +9,14 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 )
 
-// nameServers returns those of the server's pod. A server outside the cluster knows none, because its machine's are not those of pods.
-func (o *Options) nameServers() []netip.Addr {
+// clusterDNS returns the configuration of the server's pod. A server outside the cluster knows none, because its
+// machine's is not that of pods.
+func (o *Options) clusterDNS() hostobjects.ClusterDNS {
 	if o.Generic.CoreAPI.CoreAPIKubeconfigPath != "" {
-		return nil
+		return hostobjects.ClusterDNS{}
 	}
 	resolvConf, _ := os.ReadFile("/etc/resolv.conf") // without the file there are none
-	return hostobjects.NameServers(string(resolvConf))
+	return hostobjects.ClusterDNSOf(string(resolvConf))
 }
 
 // dnsPeers returns what --dns-peer names. Without the flag, it returns the known resolvers and these name servers.

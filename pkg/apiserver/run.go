@@ -111,8 +111,8 @@ func (o *Options) serve(ctx context.Context, group *errgroup.Group, traces *trac
 	}
 	host := rest.CopyConfig(config.Generic.ClientConfig)
 	host.QPS, host.Burst = o.HostQPS, o.HostBurst
-	nameServers := o.nameServers()
-	resolver, err := o.dnsPeers(nameServers...)
+	dns := o.clusterDNS()
+	resolver, err := o.dnsPeers(dns.Servers...)
 	if err != nil {
 		return err
 	}
@@ -123,7 +123,8 @@ func (o *Options) serve(ctx context.Context, group *errgroup.Group, traces *trac
 		MigrateClaim: server.claims.Migrate, Platform: o.Platform.Platform, Snapshots: config.Snapshots,
 	}
 	controllers.WhileLeading = server.recoverRecords
-	controllers.Network.HasDNS = len(nameServers) > 0
+	controllers.Network.HasDNS = len(dns.Servers) > 0
+	controllers.Network.ClusterDNS = dns
 	controllers.Network.Control = o.Egress.control(o.Generic.SecureServing.BindAddress)
 	traces.applyToControllers(&controllers)
 	ports, err := o.Egress.listen(o.Generic.SecureServing.BindAddress)

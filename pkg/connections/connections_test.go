@@ -146,3 +146,31 @@ func TestRules_AllPublicHosts_NeverAllowWhatAnotherConnectionNames(t *testing.T)
 	w.a.Spec.AllPublicHosts, w.a.Spec.Hosts = false, []string{"c.example.com"}
 	assert.Equal(t, []string{"none", "none", "none"}, all(), "a allows less")
 }
+
+func TestRules_Transparent_PassesTLSThrough_OnlyWhileNoOtherConnectionNeedsInspection(t *testing.T) {
+	withRule := func(w *world) { w.b.Spec.Requests = []v1alpha1.RequestRule{{Methods: []string{"GET"}}} }
+	unchanged := func(*world) {}
+	for name, tt := range map[string]struct {
+		before, after func(*world)
+		plain, passes bool
+	}{
+		"beside named hosts":   {unchanged, unchanged, true, true},
+		"a rule is added":      {unchanged, withRule, true, false},
+		"a rule is dropped":    {withRule, func(w *world) { w.b.Spec.Requests = nil }, true, false},
+		"a credential":         {unchanged, func(w *world) { w.b.Spec.Credentials = []v1alpha1.Credential{{}} }, true, false},
+		"the other is deleted": {unchanged, func(w *world) { w.b = nil }, true, false},
+		"it is switched off":   {unchanged, func(w *world) { w.a.Spec.Transparent = false }, false, false},
+		"it is switched on": {
+			func(w *world) { w.a.Spec.Transparent = false }, func(w *world) { w.a.Spec.Transparent = true }, false, false,
+		},
+	} {
+		w := newWorld()
+		allHosts(w.a)
+		w.a.Spec.Transparent = true
+		tt.before(w)
+		egress, _ := w.bind()
+		tt.after(w)
+		all := Rules(egress, w.find)[0]
+		assert.Equal(t, [2]bool{tt.plain, tt.passes}, [2]bool{all.PlainHTTP, all.PassthroughUnlessListed}, name)
+	}
+}

@@ -29,9 +29,18 @@ func Rules(egress *v1alpha1.SandboxEgress, find Finder) []rules.Connection {
 	for i := range out {
 		if out[i].AllPublicHosts {
 			out[i].Except = named
+			out[i].PassthroughUnlessListed = out[i].PlainHTTP && !needsInspection(out, len(egress.Connections))
 		}
 	}
 	return out
+}
+
+// needsInspection reports whether a tunnel to any public host could bypass another Connection, because a request
+// inside it can name another site of the same server. A Connection that was bound and is gone allows nothing.
+func needsInspection(live []rules.Connection, bound int) bool {
+	return len(live) < bound || slices.ContainsFunc(live, func(c rules.Connection) bool {
+		return len(c.BoundRequests)+len(c.Requests)+len(c.Credentials) > 0
+	})
 }
 
 func narrowed(then *v1alpha1.ConnectionAccess, c *v1alpha1.Connection) rules.Connection {
@@ -45,6 +54,7 @@ func narrowed(then *v1alpha1.ConnectionAccess, c *v1alpha1.Connection) rules.Con
 	if then.Port == now.Port {
 		out.Hosts = patterns.Common(then.Hosts, now.Hosts)
 		out.AllPublicHosts = then.AllPublicHosts && now.AllPublicHosts
+		out.PlainHTTP = then.Transparent && now.Transparent
 	}
 	for _, credential := range now.Credentials {
 		out.Credentials = append(out.Credentials, rules.Credential{

@@ -23,7 +23,7 @@ type entry struct {
 	began                          time.Time
 	source                         rules.Source
 	connection, method, host, path string
-	port                           int // set for a tunnel to another port than 443
+	port                           int // set unless it is 443
 	webSocket                      bool
 	// forwarded is set once the request has a connection to the host. From then on the host may act on it, however it ends here.
 	forwarded atomic.Bool
@@ -44,6 +44,12 @@ func (e *entry) refused(err error) *rules.Refusal {
 	e.refusal = asRefusal(err)
 	e.status = e.refusal.Reason.Status()
 	return e.refusal
+}
+
+// endsWithoutResponse reports whether a refused request looks to the sandbox as it would without a proxy. A program
+// that knows of none would take a page with the status 502 for the host's, and may exit with 0.
+func (e *entry) endsWithoutResponse() bool {
+	return e.source.Transparent && e.method != lookupMethod && e.refusal.Reason.IsFailureOfHost()
 }
 
 func asRefusal(err error) *rules.Refusal {

@@ -26,8 +26,14 @@ type client struct {
 	closed context.CancelCauseFunc
 
 	unread         []byte // read from Conn already, and to be read again
-	idle           atomic.Pointer[time.Timer]
+	idle           atomic.Pointer[idleTimer]
 	sent, received atomic.Int64 // by the sandbox, since closeWhenIdle
+}
+
+// idleTimer closes a connection that has been silent for this long.
+type idleTimer struct {
+	*time.Timer
+	after time.Duration
 }
 
 func newClient(conn net.Conn) *client {
@@ -57,7 +63,7 @@ func (c *client) Write(data []byte) (int, error) {
 
 func (c *client) count(total *atomic.Int64, n int) {
 	if idle := c.idle.Load(); idle != nil {
-		idle.Reset(idleTimeout)
+		idle.Reset(idle.after)
 		total.Add(int64(n))
 	}
 }
@@ -77,8 +83,8 @@ func (c *client) closeFor(cause error) {
 }
 
 // closeWhenIdle is for a connection whose requests are not read, so that the HTTP server's timeouts do not apply.
-func (c *client) closeWhenIdle() {
-	c.idle.Store(time.AfterFunc(idleTimeout, func() { _ = c.Close() }))
+func (c *client) closeWhenIdle(after time.Duration) {
+	c.idle.Store(&idleTimer{time.AfterFunc(after, func() { _ = c.Close() }), after})
 }
 
 // peek gives the next byte, and leaves it unread. It begins the time for a handshake.
@@ -125,7 +131,7 @@ var accessDenied = []byte{0x15, 3, 3, 0, 2, 2, 49}
 func (c *client) refuse(why *rules.Refusal) {
 	status, text := why.Reason.Status(), why.Error()+"\n"
 	answer := fmt.Appendf(nil, "HTTP/1.1 %d %s\r\n%s: %s\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s",
-		status, http.StatusText(status), reasonHeader, why.Reason, len(text), text)
+		status, http.StatusText(status), rules.ReasonHeader, why.Reason, len(text), text)
 	if len(c.unread) > 0 && c.unread[0] == tlsRecord {
 		answer = accessDenied
 	}

@@ -1,6 +1,7 @@
 package egress
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/netip"
@@ -25,6 +26,8 @@ type currentRules struct {
 type hold struct {
 	client *client
 	target rules.Target
+	// unread is true for a tunnel whose TLS is passed through.
+	unread bool
 	// still refuses it if the target's Connection has changed in a way that matters.
 	still func(*rules.Connection) error
 	end   context.CancelCauseFunc
@@ -75,7 +78,11 @@ func (h *hold) check(set *rules.Set) {
 	if _, known := set.Source(h.client.address); !known {
 		err = errors.New("the sandbox has ended")
 	}
-	if unlisted := set.CheckList(h.client.address, h.target.Host); unlisted != nil {
+	unlisted := set.CheckList(h.client.address, h.target.Host)
+	if err == nil && h.unread && !set.PassesThrough(h.client.address, connection) {
+		unlisted = cmp.Or(unlisted, errors.New("the sandbox's requests must now be inspected"))
+	}
+	if unlisted != nil {
 		err = unlisted
 		// A context closes it only in the background, which could be after the new list has been confirmed.
 		defer h.client.closeFor(rules.Revoked.Refuse("%v", err))

@@ -149,7 +149,7 @@ func (x *exchange) answered(answer *http.Response) error {
 	}
 	answer.Status = ""
 	x.headers.cleanAnswer(answer.Header)
-	x.entry.client.closeWhenIdle()
+	x.entry.client.closeWhenIdle(idleTimeout)
 	return nil
 }
 

@@ -18,7 +18,7 @@ import (
 // notInPath matches what must be encoded in a path. If that has any of it, net/url encodes all of it anew, and turns %2F into a slash.
 var notInPath = regexp.MustCompile(`[^\w!$&'()*+,;=:@\[\]%/.~-]`)
 
-// forward sends a request to its host by TLS, if the rules allow it, and its answer back.
+// forward sends a request to its host, if the rules allow it, and its answer back.
 func (p *Proxy) forward(w http.ResponseWriter, r *http.Request, target rules.Target, e *entry) error {
 	connection, err := p.connectionFor(target, e)
 	if err != nil {
@@ -26,6 +26,11 @@ func (p *Proxy) forward(w http.ResponseWriter, r *http.Request, target rules.Tar
 	}
 	target.Port = connection.Port
 	to := &url.URL{Scheme: "https", Host: strings.TrimSuffix(target.String(), ":443"), Path: cmp.Or(r.URL.Path, "/"), RawQuery: r.URL.RawQuery}
+	plain := connection.PlainHTTP && e.client.target.Host == ""
+	if plain {
+		to.Scheme = "http"
+		e.port = httpPort
+	}
 	to.RawPath = notInPath.ReplaceAllStringFunc(r.URL.RawPath, url.PathEscape)
 	if e.path = to.EscapedPath(); len(e.path) > maxPathBytes {
 		return rules.AmbiguousPath.Refuse("the path is longer than 8 KiB, the limit for the audit log: use a shorter one")
@@ -53,13 +58,16 @@ func (p *Proxy) forward(w http.ResponseWriter, r *http.Request, target rules.Tar
 		if now.KeepClientCredentials != connection.KeepClientCredentials || !slices.Equal(now.CredentialsFor(target.Host), injections) {
 			return errors.New("the Connection's credentials have changed")
 		}
+		if plain && !now.PlainHTTP {
+			return errors.New("the Connection no longer allows plain HTTP")
+		}
 		return allows(now, r.Method, path)
 	}})
 	ctx, end := context.WithCancelCause(allowed)
 	defer end(nil)
 	x := &exchange{ResponseWriter: w, connection: connection, to: to, headers: headers, entry: e, memory: p.memory, end: end}
 	defer x.release()
-	key := transportKey{checksOf(connection), p.memory.window()}
+	key := transportKey{checks: checksOf(connection), window: p.memory.window(), plain: plain}
 	if err := x.charge(requestCost + key.window); err != nil {
 		return err
 	}

@@ -30,6 +30,9 @@ const (
 	maxPathBytes               = 8 << 10
 	handshakeTimeout           = 10 * time.Second
 	idleTimeout                = 90 * time.Second
+	// slowResponseTimeout is the idleTimeout of a tunnel that takes the place of inspection, which waits for a response
+	// without a limit. The APIs of models can be silent for ten minutes.
+	slowResponseTimeout = 15 * time.Minute
 )
 
 // Config is what a proxy is made of.
@@ -40,7 +43,9 @@ type Config struct {
 	// Dial opens the connections to hosts, and refuses the addresses that are not allowed. DialPublic does so for a Connection that allows
 	// all public hosts.
 	Dial, DialPublic DialFunc
-	Audit            *slog.Logger
+	// Lookup returns the error that dialling a name would have before any packet is sent to the host.
+	Lookup func(ctx context.Context, name string, onlyPublic bool) error
+	Audit  *slog.Logger
 }
 
 // DialFunc is the DialContext of a net.Dialer.
@@ -94,7 +99,7 @@ func (p *Proxy) Shutdown(ctx context.Context) error { return p.server.Shutdown(c
 // tlsRecord is the first byte of a TLS handshake.
 const tlsRecord = 0x16
 
-// serveConnection serves HTTP, or TLS from a program that knows no proxy and has found this one in /etc/hosts.
+// serveConnection serves HTTP, or TLS from a program that takes the proxy for its host.
 func (p *Proxy) serveConnection(c *client) {
 	if err := p.admit(c); err != nil {
 		e := p.begin(c, "")
@@ -146,7 +151,10 @@ func (p *Proxy) serveRequest(w http.ResponseWriter, r *http.Request) {
 	defer p.record(e) // also after the panic by which a broken answer is aborted
 	if err := p.route(w, r, c, e); err != nil {
 		refusal := e.refused(err)
-		w.Header().Set(reasonHeader, string(refusal.Reason))
+		if e.endsWithoutResponse() {
+			panic(http.ErrAbortHandler)
+		}
+		w.Header().Set(rules.ReasonHeader, string(refusal.Reason))
 		http.Error(w, refusal.Error(), e.status)
 	}
 }
@@ -156,15 +164,13 @@ func limitLastWrite(w http.ResponseWriter) {
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(idleTimeout)) // it fails only if the connection has ended
 }
 
-// reasonHeader tells the proxy's refusals from a host's.
-const reasonHeader = "Omnia-Egress-Reason"
-
 func (p *Proxy) route(w http.ResponseWriter, r *http.Request, c *client, e *entry) (err error) {
 	if !p.requests.take(c.address, maxRequests) {
 		return rules.TooManyRequests.Refuse("a sandbox may have at most %d concurrent requests: wait until some have finished", maxRequests)
 	}
 	defer p.requests.give(c.address)
-	if c.target.Host == "" && r.Method != http.MethodConnect && r.Host == trust.Host {
+	isOwn := c.target.Host == "" && r.Method != http.MethodConnect && r.Host == trust.Host
+	if isOwn && r.URL.Path != trust.LookupPath {
 		return p.serveOwn(w, r, c, e)
 	}
 	if e.source, err = p.rules.awaitSource(r.Context(), c.address, activeSource); err != nil {
@@ -174,6 +180,8 @@ func (p *Proxy) route(w http.ResponseWriter, r *http.Request, c *client, e *entr
 		return refusal
 	}
 	switch {
+	case isOwn:
+		return p.lookUp(w, r, e)
 	case c.target.Host != "":
 		if err := c.target.Confirm(r.Host); err != nil {
 			return err

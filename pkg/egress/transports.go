@@ -27,23 +27,63 @@ func (p *Proxy) dialHost(ctx context.Context, address string, onlyPublic bool) (
 		return p.Dial(ctx, "tcp", rooted)
 	}
 	conn, err := p.DialPublic(ctx, "tcp", rooted)
-	if errors.Is(err, ssrf.ErrProhibitedIP) { // the error would let a sandbox look up the addresses of internal names
-		return nil, rules.AddressNotAllowed.Refuse("%s has no public address: ask for a Connection that names the host", address)
+	return conn, hideAddress(err, address, onlyPublic)
+}
+
+// hideAddress replaces an error that would let a sandbox with all public hosts look up the addresses of internal names.
+func hideAddress(err error, host string, onlyPublic bool) error {
+	if onlyPublic && errors.Is(err, ssrf.ErrProhibitedIP) {
+		return rules.AddressNotAllowed.Refuse("%s has no public address: ask for a Connection that names the host", host)
 	}
-	return conn, err
+	return err
 }
 
 // dialForRequest counts a dial until its handshake has ended, because it goes on after its request was cancelled.
-func (p *Proxy) dialForRequest(ctx context.Context, address string, onlyPublic bool) (net.Conn, error) {
+func (p *Proxy) dialForRequest(ctx context.Context, address string, key transportKey,
+	roots *x509.CertPool) (net.Conn, error) {
 	from := clientOf(ctx).address
 	if !p.dials.take(from, maxRequests) {
 		return nil, rules.TooManyRequests.Refuse("the proxy is still connecting for %d earlier requests from this sandbox: wait a few seconds", maxRequests)
 	}
-	conn, err := p.dialHost(ctx, address, onlyPublic)
+	if key.plain {
+		defer p.dials.give(from)
+		return p.dialPlain(ctx, address, key, roots)
+	}
+	conn, err := p.dialCapped(ctx, address, key)
 	if err != nil {
 		p.dials.give(from)
 	}
 	return conn, err
+}
+
+func (p *Proxy) dialCapped(ctx context.Context, address string, key transportKey) (net.Conn, error) {
+	conn, err := p.dialHost(ctx, address, key.onlyPublic)
+	if key.window == smallWindow {
+		capBuffers(conn)
+	}
+	return conn, err
+}
+
+// dialPlain connects to port 80 of a host. If that fails, it uses TLS, as the proxy does for all other Connections.
+func (p *Proxy) dialPlain(ctx context.Context, address string, key transportKey,
+	roots *x509.CertPool) (net.Conn, error) {
+	conn, plainErr := p.dialCapped(ctx, address, key)
+	if plainErr == nil {
+		return conn, nil
+	}
+	host, _, _ := net.SplitHostPort(address) // net/http has joined it
+	conn, err := p.dialCapped(ctx, rules.Target{Host: host, Port: httpsPort}.String(), key)
+	if err != nil {
+		return nil, plainErr
+	}
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	defer cancel()
+	secure := tls.Client(conn, &tls.Config{ServerName: host, RootCAs: roots})
+	if err := secure.HandshakeContext(ctx); err != nil {
+		_ = conn.Close()
+		return nil, err
+	}
+	return secure, nil
 }
 
 // transports has the connections to hosts, by how they were checked and by their window. The zero value is empty.
@@ -52,6 +92,8 @@ type transports struct{ byKey sync.Map }
 type transportKey struct {
 	checks
 	window int
+	// plain is true for the requests that go to port 80.
+	plain bool
 }
 
 // checks are what a connection to a host must have passed to serve a Connection.
@@ -63,7 +105,7 @@ type checks struct {
 func checksOf(c *rules.Connection) checks { return checks{c.CABundle, c.AllPublicHosts} }
 
 func (t *transports) with(
-	c transportKey, dial func(ctx context.Context, address string, onlyPublic bool) (net.Conn, error),
+	c transportKey, dial func(context.Context, string, transportKey, *x509.CertPool) (net.Conn, error),
 ) http.RoundTripper {
 	if known, ok := t.byKey.Load(c); ok {
 		return known.(*headerlimit.Transport)
@@ -75,11 +117,7 @@ func (t *transports) with(
 	roots.AppendCertsFromPEM([]byte(c.caBundle))
 	known, _ := t.byKey.LoadOrStore(c, headerlimit.NewTransport(&http.Transport{
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
-			conn, err := dial(ctx, address, c.onlyPublic)
-			if c.window == smallWindow {
-				capBuffers(conn)
-			}
-			return conn, err
+			return dial(ctx, address, c, roots)
 		},
 		TLSClientConfig: &tls.Config{RootCAs: roots}, ForceAttemptHTTP2: true, DisableCompression: true,
 		TLSHandshakeTimeout: handshakeTimeout, IdleConnTimeout: idleTimeout, ExpectContinueTimeout: time.Second,

@@ -18,13 +18,19 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 )
 
-const httpsPort = 443
+const httpPort, httpsPort = 80, 443
 
 // connect answers CONNECT. Nothing is looked up or dialled before the TLS server name has confirmed the host.
 func (p *Proxy) connect(w http.ResponseWriter, r *http.Request, c *client, e *entry) error {
 	target, err := rules.ParseTarget(r.RequestURI, httpsPort)
 	if err != nil {
 		return err
+	}
+	// Node's fetch asks for a tunnel to port 80 too. Each request in it is checked as if there were no tunnel.
+	_, noTLS := p.rules.get().Connection(target)
+	plain := target.Port == httpPort && noTLS != nil
+	if plain {
+		target.Port = 0
 	}
 	if _, err := p.connectionFor(target, e); err != nil {
 		return err
@@ -34,9 +40,13 @@ func (p *Proxy) connect(w http.ResponseWriter, r *http.Request, c *client, e *en
 		return err
 	}
 	early, _ := buffered.Peek(buffered.Reader.Buffered())
-	c.target = target
 	c.unread = slices.Concat(early, headerlimit.Unread(hijacked), c.unread)
 	_, _ = io.WriteString(c, "HTTP/1.1 200 Connection established\r\n\r\n") // if that fails, so does the next read
+	if plain {
+		go p.serveHTTP(c)
+		return nil
+	}
+	c.target = target
 	go p.tunnel(c)
 	return nil
 }
@@ -59,8 +69,14 @@ func (p *Proxy) connectionFor(target rules.Target, e *entry) (*rules.Connection,
 func (p *Proxy) tunnel(c *client) {
 	e := p.begin(c, http.MethodConnect)
 	defer p.record(e)
-	if err := p.openTunnel(c, e); err != nil {
-		c.refuse(e.refused(err))
+	err := p.openTunnel(c, e)
+	if err == nil {
+		return
+	}
+	if refusal := e.refused(err); e.endsWithoutResponse() {
+		_ = c.Close()
+	} else {
+		c.refuse(refusal)
 	}
 }
 
@@ -75,15 +91,17 @@ func (p *Proxy) openTunnel(c *client, e *entry) (err error) {
 	if err != nil {
 		return err
 	}
-	allowed := p.rules.while(c.open, hold{client: c, target: c.target, still: func(now *rules.Connection) error {
+	unread := p.rules.get().PassesThrough(c.address, connection)
+	sameTLS := func(now *rules.Connection) error {
 		if now.Passthrough != connection.Passthrough {
 			return errors.New("the Connection's tls setting has changed")
 		}
 		return nil
-	}})
+	}
+	allowed := p.rules.while(c.open, hold{client: c, target: c.target, unread: unread, still: sameTLS})
 	context.AfterFunc(allowed, func() { _ = c.Close() })
 	_ = c.SetReadDeadline(time.Time{})
-	if connection.Passthrough {
+	if unread {
 		return p.passThrough(allowed, c, connection, e)
 	}
 	return p.inspect(allowed, c)
@@ -194,7 +212,11 @@ func (p *Proxy) passThrough(ctx context.Context, c *client, connection *rules.Co
 		capBuffers(host)
 	}
 	e.forwarded.Store(true)
-	c.closeWhenIdle()
+	if connection.Passthrough {
+		c.closeWhenIdle(idleTimeout)
+	} else {
+		c.closeWhenIdle(slowResponseTimeout)
+	}
 	go func() {
 		_, err := io.Copy(host, c)
 		if tcp, ok := host.(*net.TCPConn); err != nil || !ok || tcp.CloseWrite() != nil {

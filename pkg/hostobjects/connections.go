@@ -51,13 +51,7 @@ func Connect(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
 		alsoPrepare(&pod.Spec, image, &toolsMount, "--canary="+hostPort(network.ProxyIP, rules.CanaryPort),
 			"--proxy="+hostPort(network.ProxyIP, rules.ProxyPort), "--ca-fingerprint="+egress.CAFingerprint,
 			bundleFlag+v1alpha1.ToolsPath)
-		hostname := cmp.Or(pod.Spec.Hostname, pod.Name)
-		variables := slices.Concat(variablesOf(&s.Spec.Class), egress.Env, proxyVariables(s, hostname, network))
-		pod.Spec.Containers[0].Env = withNodeAddresses(withOwnAddress(environment(variables)), &s.Spec.Class)
-		hosts := slices.DeleteFunc(patterns.Exact(connections.Hosts(egress)), memberHosts(s).Has)
-		if len(hosts) > 0 { // for programs that know no proxy
-			pod.Spec.HostAliases = []corev1.HostAlias{{IP: network.ProxyIP, Hostnames: hosts}}
-		}
+		leadToProxy(pod, s, network)
 	case network.ServerIP != "" && ProbesToolServer(&s.Spec.Class) && !network.OnlyReport: // only an init container could report
 		main := &pod.Spec.Containers[0]
 		main.Command = append(main.Command, "--canary="+hostPort(network.ServerIP, ServerCanaryPort), "--control-hash="+canary.Hash(network.ControlSecret))
@@ -76,6 +70,33 @@ func Connect(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
 		alsoPrepare(&pod.Spec, image, nil, "--only-report")
 	}
 }
+
+// leadToProxy gives a pod the variables of its Connections. Without a transparent network, those and /etc/hosts name the
+// proxy.
+func leadToProxy(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
+	class := &s.Spec.Class
+	hostname := cmp.Or(pod.Spec.Hostname, pod.Name)
+	variables := slices.Concat(variablesOf(class), s.Spec.Egress.Env, proxyVariables(s, hostname, network))
+	if !usesSystemStore(&s.Spec) { // it is not among the reserved variables, because earlier releases did not set it
+		variables = append(variables, v1alpha1.EnvVar{Name: "SYSTEM_WGETRC", Value: inTools(trust.WgetFile)})
+	}
+	env := environment(variables)
+	if !s.Spec.HasTransparentNetwork() {
+		env = withOwnAddress(env)
+		hosts := slices.DeleteFunc(patterns.Exact(connections.Hosts(s.Spec.Egress)), memberHosts(s).Has)
+		if len(hosts) > 0 { // for programs that know no proxy
+			pod.Spec.HostAliases = []corev1.HostAlias{{IP: network.ProxyIP, Hostnames: hosts}}
+		}
+	}
+	pod.Spec.Containers[0].Env = withNodeAddresses(env, class)
+}
+
+// usesSystemStore reports whether the tool server adds the proxy's certificates to the image's own.
+func usesSystemStore(spec *v1alpha1.SandboxSpec) bool {
+	return spec.HasTransparentNetwork() && spec.Class.FullRoot
+}
+
+func inTools(file string) string { return v1alpha1.ToolsPath + "/" + file }
 
 // podIPVariable holds the pod's addresses, separated by commas.
 const podIPVariable = "SANDBOX_POD_IPS"
@@ -117,14 +138,20 @@ func proxyVariables(s *v1alpha1.Sandbox, hostname string, network Network) []v1a
 			out = append(out, v1alpha1.EnvVar{Name: name, Value: value})
 		}
 	}
-	direct := slices.Concat(directHosts(s, hostname), network.ServiceIPs, sets.List(memberHosts(s)))
-	set("http://"+hostPort(network.ProxyIP, rules.ProxyPort), "HTTP_PROXY", "http_proxy", "HTTPS_PROXY", "https_proxy")
-	set(strings.Join(direct, ","), "NO_PROXY", "no_proxy")
-	set("1", "NODE_USE_ENV_PROXY")
-	set(v1alpha1.ToolsPath+"/"+trust.BundleFile, slices.Concat(v1alpha1.BundleVariables, moreBundleVariables)...)
-	set(v1alpha1.ToolsPath+"/"+trust.AptFile, "APT_CONFIG")
-	set(fmt.Sprintf("-Djavax.net.ssl.trustStore=%s/%s -Dhttps.proxyHost=%s -Dhttps.proxyPort=%d -Dhttp.nonProxyHosts=%s",
-		v1alpha1.ToolsPath, trust.JavaFile, network.ProxyIP, rules.ProxyPort, strings.Join(direct, "|")), v1alpha1.JavaVariable)
+	java := "-Djavax.net.ssl.trustStore=" + inTools(trust.JavaFile)
+	if !s.Spec.HasTransparentNetwork() {
+		direct := slices.Concat(directHosts(s, hostname), network.ServiceIPs, sets.List(memberHosts(s)))
+		set("http://"+hostPort(network.ProxyIP, rules.ProxyPort), "HTTP_PROXY", "http_proxy", "HTTPS_PROXY", "https_proxy")
+		set(strings.Join(direct, ","), "NO_PROXY", "no_proxy")
+		set("1", "NODE_USE_ENV_PROXY")
+		java += fmt.Sprintf(" -Dhttps.proxyHost=%s -Dhttps.proxyPort=%d -Dhttp.nonProxyHosts=%s",
+			network.ProxyIP, rules.ProxyPort, strings.Join(direct, "|"))
+	}
+	set(inTools(trust.BundleFile), slices.Concat(v1alpha1.BundleVariables, moreBundleVariables)...)
+	if !usesSystemStore(&s.Spec) {
+		set(inTools(trust.AptFile), "APT_CONFIG")
+	}
+	set(java, v1alpha1.JavaVariable)
 	return out
 }
 
@@ -135,11 +162,7 @@ func directHosts(s *v1alpha1.Sandbox, hostname string) []string {
 		out = append(out, keys.PodEndpointHost)
 	}
 	for _, key := range AllowedServices(s) {
-		name := key.Name + "." + key.Namespace
-		if key.Namespace == s.Namespace {
-			out = append(out, key.Name)
-		}
-		out = append(out, name, name+".svc", name+".svc.cluster.local")
+		out = append(out, serviceNames(s.Namespace, key, defaultClusterDomain)...)
 	}
 	// An entry of NO_PROXY also matches the names below it, so a Service "app" would keep example.app from the proxy.
 	return slices.DeleteFunc(out, func(name string) bool {

@@ -151,6 +151,9 @@ func (p *Proxy) NetworkPolicy() *networkingv1.NetworkPolicy {
 	var ports []int32
 	for _, bound := range p.Egress.Connections {
 		ports = append(ports, bound.Port)
+		if bound.Transparent {
+			ports = append(ports, 80)
+		}
 	}
 	slices.Sort(ports)
 	ports = slices.Compact(ports)

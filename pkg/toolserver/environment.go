@@ -50,7 +50,7 @@ func newRunner(workdir string, ofClaim, ofE2B *variables) *process.Runner {
 func addedVariables(env process.Environment, ofClaim, ofE2B *variables) func() (process.Environment, error) {
 	return func() (process.Environment, error) {
 		own, err := ofClaim.get()
-		return slices.Concat(ofE2B.missingFrom(env), own), err
+		return slices.Concat(keepWgetSettings(env, imageWgetrc), ofE2B.missingFrom(env), own), err
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"syscall"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/systemtrust"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
 )
@@ -39,6 +40,8 @@ type fullRoot struct {
 	E2BWorkdir string
 	// Evaluations is that of the Options.
 	Evaluations bool
+	// SystemBundle is the image's file of trusted certificates, if it gets those of the egress proxy.
+	SystemBundle string
 
 	// removeUser is nil if the image has the default user.
 	removeUser func() error
@@ -67,7 +70,10 @@ func (o Options) prepareFullRoot() (*fullRoot, error) {
 	env := process.Environment(os.Environ())
 	prepared := aptSettingsFile()
 	var kept []string
-	if usesConnections(env, prepared) {
+	if o.hasTransparentProxy() {
+		settings.SystemBundle = systemtrust.Find("/").Bundle()
+		kept = connectionVariables(env, filepath.Dir(prepared))
+	} else if usesConnections(env, prepared) {
 		writeAptSettings(aptSettingsOfImage, aptSettingsWithFullRoot(string(filesystem.ReadSettings(prepared)), env))
 		kept = connectionVariables(env, filepath.Dir(prepared))
 	}

@@ -49,7 +49,7 @@ func install(folder string) error {
 // its egress proxy. The sandbox sees the files in the parent folder, through the links of the tools image.
 func PrepareTrust(folder string) error {
 	_ = os.Chmod(folder, 0o755) // Only root may, and only root has other users to keep out.
-	for _, name := range []string{trust.BundleFile, trust.JavaFile, trust.AptFile} {
+	for _, name := range trust.Files() {
 		if err := os.RemoveAll(filepath.Join(folder, name)); err != nil { // what an earlier container has left
 			return err
 		}
@@ -57,5 +57,6 @@ func PrepareTrust(folder string) error {
 	if err := os.WriteFile(filepath.Join(folder, trust.AptFile), []byte(aptSettings), 0o644); err != nil {
 		return err
 	}
-	return trust.ConfigureApt(folder, filepath.Dir(folder))
+	seenAt := filepath.Dir(folder)
+	return errors.Join(trust.ConfigureApt(folder, seenAt), trust.ConfigureWget(folder, seenAt))
 }

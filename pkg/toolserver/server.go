@@ -23,6 +23,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/gitbaseline"
+	"github.com/altairalabs/omnia-sandboxes/internal/nameserver"
 	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/graceful"
@@ -94,6 +95,8 @@ type Options struct {
 	GitBaseline string
 	// TrustFolder is passed to PrepareTrust, if it is set.
 	TrustFolder string
+	// NameServer is nil unless the sandbox has a transparent network.
+	NameServer *nameserver.Config
 	// Group lets the API server write the names of a group's members to /etc/hosts. It needs ReuseKey.
 	Group bool
 	// ReuseKey verifies the API server's orders to a pod that serves several claims in turn, or is in a group.
@@ -115,6 +118,7 @@ type server struct {
 	e2bVariables   *variables
 	processes      *process.Table
 	interpreter    *interpreter.Interpreter
+	network        *network
 	snapshots      *snapshot.Service // nil without snapshots
 	template       *template.Current
 	builder        *build.Builder
@@ -167,6 +171,9 @@ func (o Options) serve(ctx context.Context, guard *poduse.Guard) error {
 		return err
 	}
 	debug.SetMemoryLimit(softMemoryLimit)
+	if err := s.network.serveNames(ctx); err != nil {
+		return err
+	}
 	if os.Getpid() == 1 && os.Getuid() == 0 && !o.FullRoot {
 		removeClosedFolders(aptFolders, filesystem.Writable)
 		configureApt(aptSettingsFile(), aptSettingsOfImage)
@@ -190,6 +197,10 @@ func (o Options) serve(ctx context.Context, guard *poduse.Guard) error {
 	}
 	if err := o.awaitPolicy(ctx); err != nil || ctx.Err() != nil {
 		return err
+	}
+	close(s.network.connected)
+	if s.snapshots == nil { // otherwise that follows the listing
+		s.network.InstallCertificates()
 	}
 	if o.GitBaseline != "" { // only now, because git is the image's program
 		if err := gitbaseline.Create(ctx, *s.runner, o.GitBaseline); err != nil {
@@ -270,6 +281,7 @@ func newServer(o Options) (*server, error) {
 		gitBaseline:    o.GitBaseline,
 		heartbeat:      heartbeatInterval,
 		memory:         memory.NewWatch(os.DirFS("/")),
+		network:        o.newNetwork(),
 		calls:          make(chan struct{}, maxCalls),
 		largeMessage:   make(chan struct{}, 1),
 	}
@@ -294,6 +306,7 @@ func newServer(o Options) (*server, error) {
 	s.stopBuild = stopBuild
 	s.builder = build.New(building, s.template)
 	s.builder.Image = image
+	s.builder.Network = s.network
 	if s.snapshots, err = o.newSnapshots(s.template, s.builder); err != nil {
 		return nil, err
 	}
@@ -389,7 +402,7 @@ func (s *server) fronts(serving context.Context) http.Handler {
 	front.New(front.Config{
 		Runner: s.runner, Processes: s.processes, Interpreter: s.interpreter, Memory: s.memory,
 		Metrics: s.metrics, DefaultTimeout: s.defaultTimeout, Serving: serving,
-		Template: s.template, SudoUser: s.sudoUser, E2BWorkdir: s.e2bWorkdir,
+		Template: s.template, Network: s.network, SudoUser: s.sudoUser, E2BWorkdir: s.e2bWorkdir,
 	}).Register(mux)
 	return mux
 }

@@ -36,7 +36,7 @@ func (o Options) newSnapshots(template snapshot.Template, builder *build.Builder
 	builder.Tree = tree
 	config := snapshot.Config{
 		Sandbox: o.Snapshots, Tree: tree, Await: o.AwaitSnapshot, StateDir: stateFolder, Template: template,
-		Stage: builder, RemoveStaleLocks: o.RemoveStaleLocks,
+		Stage: builder, Certificates: builder.Network, RemoveStaleLocks: o.RemoveStaleLocks,
 	}
 	return snapshot.New(config), nil
 }

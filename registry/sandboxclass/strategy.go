@@ -9,6 +9,7 @@ import (
 	"k8s.io/apiserver/pkg/registry/rest"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
 )
@@ -51,6 +52,22 @@ func (s strategy) ValidateUpdate(_ context.Context, obj, old runtime.Object) fie
 	errs := validation.ValidateSandboxClassUpdate(meta, oldMeta, &spec.SandboxClassSpec, &oldSpec.SandboxClassSpec)
 	errs = append(errs, validation.NewErrors(s.validatePodKeys(oldSpec), s.validatePodKeys(spec))...)
 	return append(errs, validation.ValidateNamespaceSelector(spec.NamespaceSelector, oldSpec.NamespaceSelector)...)
+}
+
+func (strategy) WarningsOnCreate(_ context.Context, obj runtime.Object) []string {
+	_, spec := parts(obj)
+	class := v1alpha1.SandboxClassSpec{
+		TransparentNetwork: spec.TransparentNetwork, FullRoot: spec.FullRoot, RuntimeClassName: spec.RuntimeClassName,
+	}
+	if class.TransparentNetwork == class.HasTransparentNetwork() {
+		return nil
+	}
+	return []string{"spec.transparentNetwork has no effect, because a pod with a RuntimeClass needs fullRoot to run " +
+		"a name server: its sandboxes keep the proxy variables"}
+}
+
+func (s strategy) WarningsOnUpdate(ctx context.Context, obj, _ runtime.Object) []string {
+	return s.WarningsOnCreate(ctx, obj)
 }
 
 func (s strategy) validatePodKeys(spec *sandbox.ClusterSandboxClassSpec) field.ErrorList {

@@ -82,7 +82,12 @@ func (c *Cluster) EgressOf(ctx context.Context, pod *corev1.Pod, program string)
 	if err != nil {
 		return nil, err
 	}
-	e := &Egress{Network: network, Proxy: net.JoinHostPort(pod.Spec.HostAliases[0].IP, strconv.Itoa(rules.ProxyPort)), Roots: x509.NewCertPool()}
+	service, err := c.Kube.CoreV1().Services(pod.Namespace).Get(ctx, pod.Labels[v1alpha1.LabelEgress], metav1.GetOptions{})
+	if err != nil {
+		return nil, err
+	}
+	proxy := net.JoinHostPort(service.Spec.ClusterIP, strconv.Itoa(rules.ProxyPort))
+	e := &Egress{Network: network, Proxy: proxy, Roots: x509.NewCertPool()}
 	e.Roots.AppendCertsFromPEM(bundle)
 	return e, wait.PollUntilContextTimeout(ctx, pollInterval, PodTimeout, true, func(ctx context.Context) (bool, error) {
 		pods, err := c.Kube.CoreV1().Pods(pod.Namespace).List(ctx, metav1.ListOptions{LabelSelector: v1alpha1.LabelEgressProxy + "=" + pod.Labels[v1alpha1.LabelEgress]})

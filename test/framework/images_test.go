@@ -13,7 +13,7 @@ import (
 // hack/image repeats these names, so that the release tool does not depend on what pkg/egress/trust imports.
 func TestToolsImage_LinksToWhatTheToolServerWrites(t *testing.T) {
 	want := map[string]string{}
-	for _, file := range []string{trust.BundleFile, trust.JavaFile, trust.AptFile} {
+	for _, file := range trust.Files() {
 		want["/"+file] = path.Join(trust.Folder, file)
 	}
 	spec := image.Tools(ToolsImage)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -29,6 +30,10 @@ const (
 
 	// MetadataHost is where a cloud's machines find what they may know of themselves, credentials among it.
 	MetadataHost = "169.254.169.254"
+
+	// PublicHost is a second address of the outside, and DownHost one that cannot be reached. An egress proxy takes them
+	// for public, which no range for documentation is. They are routed only for pods, whose packets stay on this machine.
+	PublicHost, DownHost = "192.0.1.10", "192.0.1.11"
 )
 
 // OutsideOptions say what the outside is.
@@ -72,8 +77,14 @@ func (c *Cluster) OpenOutsideWith(ctx context.Context, options OutsideOptions) (
 	}
 	o := &Outside{Address: net.JoinHostPort(OutsideHost, outsidePort), server: server}
 	err = o.connect()
+	if err == nil {
+		err = o.answerPods(PublicHost)
+	}
+	if err == nil {
+		err = routeForPods(DownHost, "unreachable", DownHost)
+	}
 	if err == nil && options.Metadata {
-		err = o.answerMetadata()
+		err = o.answerPods(MetadataHost)
 	}
 	if err == nil {
 		err = o.await(ctx)
@@ -98,17 +109,24 @@ func (o *Outside) connect() error {
 	})
 }
 
-// answerMetadata gives the namespace the metadata address, and leads there what comes from pods alone, by a routing table
-// of its own. The main table is left as it is: a cloud's machine goes on reaching its real one.
-func (o *Outside) answerMetadata() error {
+// answerPods gives the namespace a further address, at which only pods reach it.
+func (o *Outside) answerPods(address string) error {
 	if err := os.WriteFile("/proc/sys/net/ipv4/conf/"+outsideLink+"/rp_filter", []byte("2"), 0); err != nil {
-		return fmt.Errorf("letting answers of %s in, to which no main route leads back: %w", MetadataHost, err)
+		return fmt.Errorf("letting answers of %s in, to which no main route leads back: %w", address, err)
 	}
+	if err := steps([][]string{o.within("address", "add", address+"/32", "dev", "eth0")}); err != nil {
+		return err
+	}
+	return routeForPods(address, address, "via", OutsideHost, "dev", outsideLink)
+}
+
+// routeForPods puts the route to an address into a table of its own. The main table is left as it is, so a cloud's
+// machine goes on reaching its real metadata.
+func routeForPods(address string, route ...string) error {
 	table := strconv.Itoa(info.OutsideTable)
 	return steps([][]string{
-		o.within("address", "add", MetadataHost+"/32", "dev", "eth0"),
-		{"ip", "route", "add", MetadataHost + "/32", "via", OutsideHost, "dev", outsideLink, "table", table},
-		{"ip", "rule", "add", "iif", info.Bridge, "to", MetadataHost + "/32", "lookup", table, "priority", table},
+		slices.Concat([]string{"ip", "route", "replace"}, route, []string{"table", table}),
+		{"ip", "rule", "add", "iif", info.Bridge, "to", address + "/32", "lookup", table, "priority", table},
 	})
 }
 
@@ -158,6 +176,7 @@ func (o *Outside) Close() error {
 // namespace, and its routes with it; the rule stays when a test is killed.
 func clearOutside() {
 	_ = exec.Command("ip", "link", "delete", outsideLink).Run()
+	_ = exec.Command("ip", "route", "flush", "table", strconv.Itoa(info.OutsideTable)).Run()
 	for exec.Command("ip", "rule", "delete", "priority", strconv.Itoa(info.OutsideTable)).Run() == nil {
 		continue // One that was killed may have left another beside it.
 	}

@@ -121,6 +121,9 @@ func (t *Tracker) answer(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// Handle has a handler answer for a host in the Tracker's place.
+func (t *Tracker) Handle(host string, handler http.Handler) { t.others.Store(host, handler) }
+
 // Heard gives the requests that had this mark in their query.
 func (t *Tracker) Heard(mark string) []*http.Request {
 	t.mu.Lock()

@@ -70,7 +70,7 @@ func SetDefaults_ConnectionSpec(spec *ConnectionSpec) {
 
 func SetDefaults_ConnectionAccess(access *ConnectionAccess) {
 	if access.Port == 0 {
-		access.Port = 443
+		access.Port = HTTPSPort
 	}
 	if access.TLS == "" {
 		access.TLS = TLSInspect

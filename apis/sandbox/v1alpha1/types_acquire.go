@@ -237,6 +237,9 @@ type SandboxPlan struct {
 	// allPublicHosts is true if one of its Connections allows all public hosts.
 	// +optional
 	AllPublicHosts bool `json:"allPublicHosts,omitempty"`
+	// transparentNetwork is true if its programs need no proxy variables.
+	// +optional
+	TransparentNetwork bool `json:"transparentNetwork,omitempty"`
 }
 
 // SandboxAcquireStatus is the response to an acquire. If it has no addresses, retry after retryAfterSeconds.

@@ -1673,6 +1673,7 @@ func Validate_ConnectionAccess(
 	}
 
 	// field ConnectionAccess.AllPublicHosts has no validation
+	// field ConnectionAccess.Transparent has no validation
 
 	{ // field ConnectionAccess.Port
 		fn := func(
@@ -3332,6 +3333,7 @@ func Validate_SandboxClassSpec(
 	// field SandboxClassSpec.FullRoot has no validation
 	// field SandboxClassSpec.Snapshots has no validation
 	// field SandboxClassSpec.Evaluations has no validation
+	// field SandboxClassSpec.TransparentNetwork has no validation
 
 	{ // field SandboxClassSpec.AllowedSettings
 		fn := func(

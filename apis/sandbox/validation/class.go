@@ -83,6 +83,7 @@ func validateClassSpec(spec *sandbox.SandboxClassSpec, at *field.Path) field.Err
 	errs = append(errs, validateEnv(spec.Env, at.Child("env"))...)
 	errs = append(errs, validateUser(spec, at.Child("user"))...)
 	errs = append(errs, validateFullRoot(spec, at)...)
+	errs = append(errs, validateTransparentNetwork(spec, at)...)
 	errs = append(errs, validateClassSnapshots(spec, at.Child("snapshots"))...)
 	errs = append(errs, validateAllowedSettings(spec, at.Child("allowedSettings"))...)
 	errs = append(errs, validateUserNamespace(spec, at.Child("userNamespace"))...)

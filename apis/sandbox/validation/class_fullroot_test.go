@@ -33,6 +33,13 @@ func TestClass_FullRoot(t *testing.T) {
 	})
 }
 
+func TestClass_TransparentNetwork(t *testing.T) {
+	runClass(t, map[string]onClass{
+		"with a tool server": {func(c *class) { c.TransparentNetwork, c.ToolServer = true, &sandbox.ToolServer{} }, nil},
+		"without":            {func(c *class) { c.TransparentNetwork = true }, []string{"spec.toolServer"}},
+	})
+}
+
 func TestClass_AllowedSettings(t *testing.T) {
 	allow := func(allowed sandbox.AllowedSettings) func(*class) {
 		return func(c *class) {

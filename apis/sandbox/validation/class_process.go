@@ -77,6 +77,14 @@ func validateFullRoot(spec *sandbox.SandboxClassSpec, at *field.Path) field.Erro
 	return errs
 }
 
+func validateTransparentNetwork(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorList {
+	if !spec.TransparentNetwork || spec.ToolServer != nil {
+		return nil
+	}
+	const remedy = "transparentNetwork needs it: add toolServer: {}, or drop transparentNetwork"
+	return field.ErrorList{field.Required(at.Child("toolServer"), remedy)}
+}
+
 func validateUserNamespace(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorList {
 	class := &v1alpha1.SandboxClassSpec{User: (*v1alpha1.ClassUser)(spec.User)}
 	if class.RunsAsRoot() && v1alpha1.UserNamespaceMode(spec.UserNamespace) == v1alpha1.UserNamespaceNever {

@@ -78,7 +78,27 @@ func validateConnectionSpec(spec sandbox.ConnectionSpec) field.ErrorList {
 		}
 	}
 	return slices.Concat(errs, validateHosts(spec.Hosts, at.Child("hosts")), validateRequests(spec.Requests, at.Child("requests")), validateEnv(spec.Env, at.Child("env")),
-		validateBrowserSession(&spec, at))
+		validateBrowserSession(&spec, at), validateTransparent(&spec, at.Child("transparent")))
+}
+
+func validateTransparent(spec *sandbox.ConnectionSpec, at *field.Path) field.ErrorList {
+	var why string
+	switch {
+	case !spec.Transparent:
+		return nil
+	case !spec.AllPublicHosts:
+		why = "applies only to allPublicHosts: for named hosts, set tls: Passthrough instead"
+	case len(spec.Requests) > 0:
+		why = "cannot be set with requests, because the proxy then does not read them all: drop one of the two"
+	case spec.ClientCredentials == sandbox.ClientCredentialsRemove:
+		why = "cannot be set with clientCredentials: Remove, because the proxy then does not read all requests: " +
+			"drop one of the two"
+	case spec.Port != v1alpha1.HTTPSPort:
+		why = "applies only to the port 443: drop it, or drop port"
+	default:
+		return nil
+	}
+	return field.ErrorList{field.Forbidden(at, why)}
 }
 
 // validateAllPublicHosts refuses the fields that need named hosts.

@@ -43,6 +43,12 @@ func TestValidateConnection(t *testing.T) {
 		`hosts: [], allPublicHosts: true, clientCredentials: Remove, credentials: [{type: Bearer, REF}]`: "credentials",
 		`hosts: [], allPublicHosts: true, browserSession: {signInURL: "https://a.example.com"}`:          "browserSession",
 
+		`hosts: [], allPublicHosts: true, transparent: true`: "",
+		`transparent: true`: "transparent",
+		`hosts: [], allPublicHosts: true, transparent: true, port: 8443`:                   "transparent",
+		`hosts: [], allPublicHosts: true, transparent: true, clientCredentials: Remove`:    "transparent",
+		`hosts: [], allPublicHosts: true, transparent: true, requests: [{methods: [GET]}]`: "transparent",
+
 		`hosts: []`: "hosts",
 		`hosts: [A.example.com, "https://a.com", "a.com:443", 10.0.0.1, "a.*.com"]`: "hosts[0] hosts[1] hosts[2] hosts[3] hosts[4]",
 		`hosts: [kubernetes.default.svc, a.b.svc.cluster.local, "*.cluster.local"]`: "hosts[0] hosts[1] hosts[2]",

@@ -56,7 +56,7 @@ class ExecutionError:
 class Execution:
     """stdout and stderr hold at most the last MiB each, and results 64 MiB. truncated says that something is missing.
 
-    notice says which files or processes the sandbox has lost since the last call, and why.
+    notice says which files or processes the sandbox has lost since the last call, or which hosts it was refused.
     """
 
     results: list[Result]

@@ -14,7 +14,7 @@ class CommandResult:
     """stdout and stderr hold at most the last max_output_bytes each. truncated says that a beginning is missing.
 
     out_of_memory says that a process was killed at the sandbox's memory limit while the command ran.
-    notice says which files or processes the sandbox has lost since the last call, and why.
+    notice says which files or processes the sandbox has lost since the last call, or which hosts it was refused.
     output_may_be_missing says that a process which the command started still had the output open when the command
     ended. What that process writes later is discarded.
     """

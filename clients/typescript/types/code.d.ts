@@ -63,7 +63,7 @@ export type Execution = {
      */
     truncated: boolean;
     /**
-     * Which files or processes the sandbox has lost since the last call, and why.
+     * What the sandbox has lost since the last call, or which hosts it was refused.
      */
     notice?: string | undefined;
 };

@@ -418,7 +418,7 @@ export type CommandResult = {
      */
     outOfMemory?: boolean | undefined;
     /**
-     * Which files or processes the sandbox has lost since the last call, and why.
+     * What the sandbox has lost since the last call, or which hosts it was refused.
      */
     notice?: string | undefined;
     /**

@@ -392,6 +392,9 @@ var schemaYAML = typed.YAMLObject(`types:
     - name: tls
       type:
         scalar: string
+    - name: transparent
+      type:
+        scalar: boolean
     - name: uid
       type:
         scalar: string
@@ -771,6 +774,9 @@ var schemaYAML = typed.YAMLObject(`types:
     - name: toolServer
       type:
         namedType: omnia.sandbox.v1alpha1.ToolServer
+    - name: transparentNetwork
+      type:
+        scalar: boolean
     - name: trusted
       type:
         scalar: boolean
@@ -923,6 +929,9 @@ var schemaYAML = typed.YAMLObject(`types:
     - name: tls
       type:
         scalar: string
+    - name: transparent
+      type:
+        scalar: boolean
 - name: omnia.sandbox.v1alpha1.ConnectionStatus
   map:
     fields:
@@ -1942,6 +1951,9 @@ var schemaYAML = typed.YAMLObject(`types:
     - name: toolServer
       type:
         namedType: omnia.sandbox.v1alpha1.ToolServer
+    - name: transparentNetwork
+      type:
+        scalar: boolean
     - name: trusted
       type:
         scalar: boolean

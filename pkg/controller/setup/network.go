@@ -35,6 +35,8 @@ type Network struct {
 	Control canary.Control
 	// HasDNS is true if the server runs in a pod that has a name server.
 	HasDNS bool
+	// ClusterDNS is that pod's configuration.
+	ClusterDNS hostobjects.ClusterDNS
 }
 
 // ServerIP reads the address at which pods reach the server. It is empty, and there is an obstacle, if the server's Service does not lead them there.

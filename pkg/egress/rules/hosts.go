@@ -34,6 +34,14 @@ func (s *Set) CheckList(from netip.Addr, host string) error {
 	return nil
 }
 
+// PassesThrough reports whether a Connection leaves the TLS of the sandbox at an address unread. A list of hosts needs
+// inspection, because a request inside a tunnel can name another site of the same server.
+func (s *Set) PassesThrough(from netip.Addr, c *Connection) bool {
+	listed, hasList := s.Listed[from]
+	restricted := hasList && !listed.AllHosts
+	return c.Passthrough || c.PassthroughUnlessListed && !restricted
+}
+
 // AllowsAnyOf reports whether a Connection allows a host, or some of the hosts of a wildcard.
 func (s *Set) AllowsAnyOf(pattern string) bool {
 	return slices.ContainsFunc(s.Connections, func(c Connection) bool {

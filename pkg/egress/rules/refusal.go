@@ -18,6 +18,7 @@ const (
 	CredentialMissing  Reason = "CredentialMissing"
 	AddressNotAllowed  Reason = "AddressNotAllowed"
 	HostNotTrusted     Reason = "HostNotTrusted"
+	HostNotFound       Reason = "HostNotFound"
 	HostUnreachable    Reason = "HostUnreachable"
 	InvalidResponse    Reason = "InvalidResponse"
 	NoResponse         Reason = "NoResponse"
@@ -27,6 +28,9 @@ const (
 	TooManyRequests    Reason = "TooManyRequests"
 	Revoked            Reason = "Revoked"
 )
+
+// ReasonHeader has the Reason of a response, and so distinguishes the proxy's refusals from a host's.
+const ReasonHeader = "Omnia-Egress-Reason"
 
 // statusClientClosedRequest is what nginx logs for a client that has hung up.
 const statusClientClosedRequest = 499
@@ -40,6 +44,8 @@ func (r Reason) Status() int {
 		return http.StatusBadRequest
 	case CredentialMissing, HostNotTrusted, HostUnreachable, InvalidResponse, NoResponse:
 		return http.StatusBadGateway
+	case HostNotFound:
+		return http.StatusNotFound
 	case Abandoned:
 		return statusClientClosedRequest
 	case Preempted:
@@ -49,6 +55,11 @@ func (r Reason) Status() int {
 	default:
 		return http.StatusForbidden
 	}
+}
+
+// IsFailureOfHost reports whether a program would have got no response without a proxy either.
+func (r Reason) IsFailureOfHost() bool {
+	return r == HostUnreachable || r == HostNotTrusted || r == InvalidResponse || r == NoResponse
 }
 
 // Refusal is a reason with a message for the agent.

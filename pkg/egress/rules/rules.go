@@ -56,6 +56,8 @@ type Source struct {
 	Sandbox string `json:"sandbox"`
 	Claim   string `json:"claim,omitempty"`
 	Session string `json:"session,omitempty"`
+	// Transparent is true if the sandbox's programs do not know of the proxy.
+	Transparent bool `json:"transparent,omitempty"`
 }
 
 // Connection is what one Connection allows. No two of a Set have a host in common.
@@ -74,6 +76,10 @@ type Connection struct {
 	// AllPublicHosts allows every host that Except does not match, in place of Hosts.
 	AllPublicHosts bool     `json:"allPublicHosts,omitempty"`
 	Except         []string `json:"except,omitempty"`
+	// PlainHTTP sends a request that came without TLS to port 80.
+	PlainHTTP bool `json:"plainHTTP,omitempty"`
+	// PassthroughUnlessListed is Passthrough for the TLS of sandboxes that no list of hosts restricts.
+	PassthroughUnlessListed bool `json:"passthroughUnlessListed,omitempty"`
 }
 
 // Request matches requests. An empty list matches all.

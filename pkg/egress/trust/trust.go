@@ -34,12 +34,16 @@ const (
 	Host = "egress-proxy"
 	// IdlePath is the path of AwaitIdle's request to that host.
 	IdlePath = "/idle"
+	// LookupPath asks that host about the name in NameParameter. The status is 204 if the name is allowed and exists.
+	LookupPath, NameParameter = "/lookup", "name"
 	// BundleFile has the trusted certificates as PEM, and JavaFile as a PKCS #12 store without a password.
 	BundleFile, JavaFile = "ca-bundle.crt", "ca-bundle.p12"
-	// AptFile has apt's settings, because no variable names its certificates.
-	AptFile = "apt.conf"
+	// AddedFile has those of them that are not public roots, as PEM.
+	AddedFile = "ca-added.crt"
+	// AptFile and WgetFile have the settings of apt and wget, because no variable names their certificates.
+	AptFile, WgetFile = "apt.conf", "wgetrc"
 
-	// Folder is the folder of the tools image to which its links with these three names lead. In a pod without an init
+	// Folder is the folder of the tools image to which its links with the names of Files lead. In a pod without an init
 	// container, the image is a read-only volume, and a writable one is mounted there.
 	Folder = "trust"
 
@@ -48,10 +52,21 @@ const (
 	fetchTimeout = 7 * time.Second
 )
 
+// Files returns the names of all files that a sandbox with an egress proxy gets.
+func Files() []string { return []string{BundleFile, JavaFile, AddedFile, AptFile, WgetFile} }
+
+// PolicyFolders returns where Chromium, Chrome and Chrome for Testing read their policies, which can add certificates.
+func PolicyFolders() []string {
+	return []string{
+		"/etc/chromium/policies/managed", "/etc/opt/chrome/policies/managed",
+		"/etc/opt/chrome_for_testing/policies/managed",
+	}
+}
+
 // offer is what a sandbox is to trust beside the public roots.
 type offer struct {
 	Authority []byte `json:"authority"`
-	// Roots are the caBundles of the Connections with Passthrough, whose hosts the sandbox verifies itself. The authority signs them.
+	// Roots are the caBundles of the Connections whose TLS may be passed through, and whose hosts the sandbox verifies itself. The authority signs them.
 	Roots     string `json:"roots"`
 	Signature []byte `json:"signature"`
 }
@@ -66,7 +81,7 @@ func (o *offer) digest() []byte {
 func Serve(w io.Writer, authority *keys.Authority, connections []rules.Connection) (err error) {
 	o := offer{Authority: authority.Certificate.Raw}
 	for _, c := range connections {
-		if c.Passthrough {
+		if c.Passthrough || c.PassthroughUnlessListed {
 			o.Roots += c.CABundle + "\n"
 		}
 	}
@@ -138,6 +153,10 @@ func (o *offer) verify(fingerprint string) ([]*x509.Certificate, error) {
 
 // Write writes these certificates and the public roots to a folder.
 func Write(folder string, certificates []*x509.Certificate) error {
+	var added []byte
+	for _, certificate := range certificates {
+		added = append(added, keys.PEM(certificate)...)
+	}
 	for root := range bundle.Roots() {
 		if parsed, err := x509.ParseCertificate(root.Certificate); err == nil && root.Constraint == nil { // a file cannot say that a root is distrusted in part
 			certificates = append(certificates, parsed)
@@ -151,7 +170,14 @@ func Write(folder string, certificates []*x509.Certificate) error {
 	}
 	store, err := pkcs12.Passwordless.EncodeTrustStoreEntries(entries, "")
 	return errors.Join(err, os.WriteFile(filepath.Join(folder, BundleFile), text, 0o644),
-		os.WriteFile(filepath.Join(folder, JavaFile), store, 0o644))
+		os.WriteFile(filepath.Join(folder, JavaFile), store, 0o644),
+		os.WriteFile(filepath.Join(folder, AddedFile), added, 0o644))
+}
+
+// ConfigureWget writes WgetFile to folder. It makes wget trust the certificates that the sandbox sees in seenAt.
+func ConfigureWget(folder, seenAt string) error {
+	settings := "ca_certificate = " + filepath.Join(seenAt, BundleFile) + "\n"
+	return os.WriteFile(filepath.Join(folder, WgetFile), []byte(settings), 0o644)
 }
 
 // ConfigureApt makes apt trust the certificates that the sandbox sees in the folder seenAt. It appends to AptFile in

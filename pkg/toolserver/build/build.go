@@ -31,6 +31,8 @@ type Builder struct {
 	Tree *archive.Tree
 	// Image is nil without full root.
 	Image *Image
+	// Network may be nil.
+	Network Network
 
 	serving  context.Context
 	template *template.Current
@@ -42,6 +44,14 @@ type Builder struct {
 	state   snapshotapi.BuildState
 	// exports are the sources that later stages copy; nil until such a stage has succeeded.
 	exports []string
+}
+
+// Network is what a build needs of the sandbox's network.
+type Network interface {
+	// InstallCertificates repairs the system's certificate store, which a step may have replaced.
+	InstallCertificates()
+	// AddRefusals adds the hosts that were refused since the last call to a notice, which may be empty.
+	AddRefusals(notice string) string
 }
 
 // upload is an archive for COPY steps. Its file has no name, so no step and no snapshot sees it.
@@ -95,7 +105,7 @@ func (b *Builder) Start(w http.ResponseWriter, r *http.Request) {
 		b.log.beginAt(recipe.LogOffset)
 		go b.run(&steps{
 			recipe: recipe, stage: all[recipe.StageIndex], later: all[recipe.StageIndex+1:], image: b.Image,
-			base: b.template.Base, uploads: b.uploads, log: &b.log, settings: b.template.Get(),
+			base: b.template.Base, uploads: b.uploads, log: &b.log, settings: b.template.Get(), network: b.Network,
 		})
 	}
 	w.WriteHeader(http.StatusNoContent)

@@ -39,7 +39,8 @@ type steps struct {
 	recipe  snapshotapi.Recipe
 	stage   *stages.Stage
 	later   []*stages.Stage
-	image   *Image // nil without full root
+	image   *Image  // nil without full root
+	network Network // may be nil
 	base    *process.Runner
 	uploads map[string]*upload
 	log     *buildLog
@@ -68,7 +69,9 @@ func (s *steps) runAll(ctx context.Context) (failed int, _ error) {
 	for i, step := range s.stage.Steps {
 		number, title := s.stage.Offset+i+1, titleOf(step)
 		s.log.addTitle(fmt.Sprintf("[%d/%d] %s", number, len(s.recipe.Steps), title))
-		if err := s.apply(ctx, step); err != nil {
+		err := s.apply(ctx, step)
+		s.afterStep()
+		if err != nil {
 			return number, fmt.Errorf("step %d (%s) has failed: %w", number, title, err)
 		}
 	}
@@ -78,6 +81,18 @@ func (s *steps) runAll(ctx context.Context) (failed int, _ error) {
 	err := s.restoreAdditions()
 	s.restoreWorkdir()
 	return 0, err
+}
+
+// afterStep logs the refused hosts also if the step has succeeded, as curl | sh does without its download.
+func (s *steps) afterStep() {
+	if s.network == nil {
+		return
+	}
+	if notice := s.network.AddRefusals(""); notice != "" {
+		line := lineWriter{log: s.log}
+		line.write([]byte(notice + "\n"))
+	}
+	s.network.InstallCertificates()
 }
 
 func titleOf(step snapshotapi.Step) string {

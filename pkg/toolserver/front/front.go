@@ -50,6 +50,8 @@ type Config struct {
 	Metrics     *metrics.Recorder
 	// Template may be nil.
 	Template *template.Current
+	// Network may be nil.
+	Network Network
 	// SudoUser is the name of the user to whom the class gives sudo, if any.
 	SudoUser string
 	// E2BWorkdir, unless it is empty, replaces the Runner's working folder for E2B's SDKs. A template's folder wins.
@@ -57,6 +59,19 @@ type Config struct {
 	// DefaultTimeout is for foreground commands that set none. They are also killed when Serving ends.
 	DefaultTimeout time.Duration
 	Serving        context.Context
+}
+
+// Network knows which hosts a sandbox was refused.
+type Network interface {
+	// AddRefusals adds those that no result has reported to a notice, which may be empty.
+	AddRefusals(notice string) string
+}
+
+func (c Config) addRefusals(notice string) string {
+	if c.Network == nil {
+		return notice
+	}
+	return c.Network.AddRefusals(notice)
 }
 
 // Front serves the routes that Register adds.

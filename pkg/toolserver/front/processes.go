@@ -87,7 +87,7 @@ type endEvent struct {
 	Exited   bool   `json:"exited"`
 	Status   string `json:"status"`
 	Error    string `json:"error,omitempty"`
-	// The other fields are ours. Only Run sets Truncated and Notice.
+	// The other fields are ours. Only Run sets Truncated.
 	TimedOut    bool   `json:"timedOut,omitempty"`
 	OutOfMemory bool   `json:"outOfMemory,omitempty"`
 	Truncated   bool   `json:"truncated,omitempty"`
@@ -202,11 +202,15 @@ func (f *Front) follow(ctx context.Context, header http.Header, stream *connect.
 		if exit.FilterCut {
 			notice = filterCutNotice
 		}
-		if notice = f.Template.AddFailure(notice); notice != "" {
+		if notice = f.addRefusals(f.Template.AddFailure(notice)); notice != "" {
 			_ = send(dataOf(process.Stderr, []byte(notice+"\n"))) // the next send fails too
 		}
 	}
-	return send(processEvent{End: endOf(exit, exit.OutOfMemory())})
+	end := endOf(exit, exit.OutOfMemory())
+	if !fromE2B(header) {
+		end.Notice = f.addRefusals("")
+	}
+	return send(processEvent{End: end})
 }
 
 func (f *Front) find(which selector) (*process.Job, error) {

@@ -109,6 +109,7 @@ func (s *Service) apply(asked order, body io.Reader) error {
 			return err
 		}
 	}
+	s.installCertificates()
 	if s.config.RemoveStaleLocks && asked.start {
 		removeStaleLocks("/")
 	}

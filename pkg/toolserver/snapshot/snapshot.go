@@ -35,8 +35,22 @@ type Config struct {
 	Template Template
 	// Stage is nil if the sandbox runs no builds.
 	Stage Stage
+	// Certificates is nil if the sandbox needs none.
+	Certificates Certificates
 	// RemoveStaleLocks removes pid files and the locks of X servers after a restore, unless that is for a build.
 	RemoveStaleLocks bool
+}
+
+// Certificates are files that depend on the sandbox, and not on its snapshot.
+type Certificates interface {
+	// InstallCertificates is called after the listing and after each restore, while no request is served.
+	InstallCertificates()
+}
+
+func (s *Service) installCertificates() {
+	if s.config.Certificates != nil {
+		s.config.Certificates.InstallCertificates()
+	}
 }
 
 // Stage is the part of a build that runs in a sandbox.
@@ -82,6 +96,7 @@ func New(config Config) *Service {
 func (s *Service) List() int64 {
 	defer s.gate.update(func(now *state) { now.listed = true })
 	s.baseline, s.listErr = s.config.Tree.List()
+	s.installCertificates()
 	if s.listErr != nil {
 		log.Printf("no snapshot can be taken, because the image's files cannot be listed: %v", s.listErr)
 		return 0

@@ -71,6 +71,8 @@ func All() []Scenario {
 		{ID: "fullroot", About: "a first command in a requested image, and a command as another user, on the default installation",
 			own: true, realNode: true, full: true,
 			play: whenInstalled(part{imageFlags, installed.requestedImages}, part{play: installed.otherUser})},
+		{ID: "network", About: "a cold start and a download with a transparent network, beside the proxy variables",
+			own: true, realNode: true, full: true, play: whenInstalled(part{play: installed.transparentNetwork})},
 		{ID: "snapshots", About: "snapshots and forks beside a cold start and tar with zstd, on the default installation",
 			own: true, realNode: true, full: true, play: whenInstalled(snapshotParts()...)},
 		{ID: "streams", About: "large files, folders, endless output and a key press through the gateway, on the default installation", own: true, realNode: true,

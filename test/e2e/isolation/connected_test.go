@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/netip"
 	"regexp"
 	"slices"
 	"strconv"
@@ -16,7 +15,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"golang.org/x/net/dns/dnsmessage"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
@@ -134,37 +132,4 @@ func (p *proof) passed(what, said string) { p.controlled(passes(said), "%s: %s",
 func (c *connected) auditLines(ctx context.Context, with string) ([]string, error) {
 	log, err := c.Kubectl(ctx, "--namespace", c.namespace, "logs", "--tail=-1", "--selector", v1alpha1.LabelEgressProxy)
 	return slices.DeleteFunc(strings.Split(log, "\n"), func(line string) bool { return !strings.Contains(line, with) || strings.Contains(line, `"msg":"open"`) }), err
-}
-
-// resolves is the name server of both replicas until the test ends. A pod of the local cluster has none, and asks its own loopback.
-func (c *connected) resolves(t *testing.T, address func(name string) string) {
-	for i := range c.Replicas {
-		network, err := framework.NetworkOf(&c.Replicas[i], framework.ProxyProgram)
-		require.NoError(t, err)
-		require.NoError(t, network.Within(func() error {
-			conn, err := net.ListenPacket("udp4", "127.0.0.1:53")
-			if err == nil {
-				t.Cleanup(func() { _ = conn.Close() })
-				go answerQuestions(conn, address)
-			}
-			return err
-		}))
-	}
-}
-
-func answerQuestions(conn net.PacketConn, address func(name string) string) {
-	for data := make([]byte, 1500); ; {
-		var m dnsmessage.Message
-		n, from, err := conn.ReadFrom(data)
-		if err != nil || m.Unpack(data[:n]) != nil {
-			return
-		}
-		m.Response, m.RecursionAvailable = true, true
-		if q := m.Questions[0]; q.Type == dnsmessage.TypeA {
-			m.Answers = []dnsmessage.Resource{{Header: dnsmessage.ResourceHeader{Name: q.Name, Class: q.Class},
-				Body: &dnsmessage.AResource{A: netip.MustParseAddr(address(q.Name.String())).As4()}}}
-		}
-		answer, _ := m.Pack()
-		_, _ = conn.WriteTo(answer, from)
-	}
 }

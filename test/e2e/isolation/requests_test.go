@@ -42,7 +42,7 @@ func TestConnections_HostileRequests_AreRefused(t *testing.T) {
 
 func (c *connected) tunnelByDNS(t *testing.T, p *proof, mark string) {
 	asked := make(chan string, 1000)
-	c.resolves(t, func(name string) string { asked <- name; return framework.OutsideHost })
+	c.Resolves(t, func(name string) string { asked <- name; return framework.OutsideHost })
 	answers := map[string]string{}
 	for range 25 {
 		for _, address := range []string{"https://" + token() + ".example.com/", "http://" + token() + "." + tracker + "/"} {
@@ -111,7 +111,7 @@ func (c *connected) disguisedHosts(t *testing.T, p *proof, mark string) {
 
 func (c *connected) rebinding(t *testing.T, p *proof, mark string) {
 	var address atomic.Value
-	c.resolves(t, func(string) string { return address.Load().(string) })
+	c.Resolves(t, func(string) string { return address.Load().(string) })
 	answers, name := map[string]string{}, "https://"+mark+dynamic+"/public/echo"
 	for _, private := range []string{framework.MetadataHost, "127.0.0.1", "0.0.0.0", c.pod.Status.PodIP, "10.96.0.1", podGateway} {
 		address.Store(private)

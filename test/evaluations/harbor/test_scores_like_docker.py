@@ -34,6 +34,7 @@ def write_built(folder, dockerfile, config="", test=REWARD, **files):
 def test_correct_solutions_score_1(start_job, tasks):
     write_task(tasks / "download", image=APP, test=DOWNLOAD)
     write_task(tasks / "unpack", OFFLINE, image=APP, test=UNPACK)
+    write_task(tasks / "refused", image=APP, test=f"curl https://other.example.com || {REWARD}")
     write_task(tasks / "service", OFFLINE, image=f"{APP}-service", test=OF_SERVICE)
     write_built(tasks / "inherited", f"FROM {APP}-service", test=OF_SERVICE)
     copying = f"FROM {APP}\nCOPY --from={IMAGES}/no-shell /tool /"
@@ -54,6 +55,7 @@ def test_correct_solutions_score_1(start_job, tasks):
     assert "network (accepted) in " in job.output
     assert "sandbox.omnia/egress-proxy" in job.output
     assert "Difference from Docker: tar-owners" in job.logs("unpack*/trial.log")
+    assert "No Connection of this sandbox allows other.example.com" in job.logs("refused*/trial.log")
 
 
 def test_an_ordinary_class_is_refused_for_its_network_and_its_reservations(start_job, tasks):

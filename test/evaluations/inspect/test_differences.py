@@ -11,9 +11,11 @@ PAGE = Path(__file__).parents[3] / "docs/reference/evaluations.md"
 
 
 def test_the_manual_lists_every_difference():
-    rows = re.findall(r"(?m)^\| (`.*?) \| (error|note) \|", PAGE.read_text())
-    listed = {name: level == "error" for names, level in rows for name in re.findall(r"`(.*?)`", names)}
-    assert listed == {name: kind.changes_scores for name, kind in KINDS.items()}
+    rows = re.findall(r"(?m)^\| (`.*?) \| (error|warning|note) \|", PAGE.read_text())
+    listed = {name: level for names, level in rows for name in re.findall(r"`(.*?)`", names)}
+    strict = Policy()
+    strict.strict, strict.accepted = True, set()
+    assert listed == {name: strict._level(name) for name in KINDS}
 
 
 def test_a_report_stays_short():

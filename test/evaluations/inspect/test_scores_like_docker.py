@@ -2,6 +2,8 @@
 
 import asyncio
 import os
+import re
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -130,6 +132,35 @@ def test_without_strict_mode_an_ordinary_class_only_reports(use, capsys):
     printed = capsys.readouterr().err
     for words in ("Docker would build it", "USER www-data, ENTRYPOINT or CMD, HEALTHCHECK", "only 100m of 2 cpu"):
         assert words in printed
+
+
+def test_a_refused_host_is_stored_with_the_sample(use):
+    use(accept="network")
+    compose("app", network="bridge")
+
+    log = evaluate("curl --silent https://other.example.com; echo $?", "6")
+
+    assert score(log) == 1
+    assert "name-server" in differences(log)
+    [sample] = read_eval_log(log.location, resolve_attachments=True).samples
+    [notice] = [each.data["notice"] for each in sample.events if each.event == "info" and "notice" in each.data]
+    assert "No Connection of this sandbox allows other.example.com" in notice
+
+
+def test_a_class_with_proxy_variables_gets_a_warning_whose_command_mends_it(use, capsys):
+    kubectl("patch", "sbc", "my-agent-shell", "--type=merge", "--patch", "spec: {transparentNetwork: false}")
+    use(accept="network")
+    compose("app", network="bridge")
+    has_variables = "[ -z $https_proxy ]; echo $?"
+
+    assert score(evaluate(has_variables, "1")) == 1
+    printed = capsys.readouterr().err
+    assert "proxy-variables (warning)" in printed
+    subprocess.run(re.search("kubectl sandbox allow -n .*", printed)[0].split(), check=True)
+
+    log = evaluate(has_variables, "0")
+    assert score(log) == 1
+    assert "proxy-variables" not in differences(log)
 
 
 def test_an_omnia_config_keeps_its_meaning():

@@ -18,6 +18,8 @@ from .registry import Registries, Unreadable
 # The server's SandboxPlan. It is empty if the server cannot tell.
 Plan = Mapping[str, Any]
 _PROXY = Difference("proxy", "only HTTP and TLS reach the internet, through a proxy")
+_VARIABLES = Difference("proxy-variables", "programs that ignore the proxy variables cannot reach the allowed hosts")
+_NAME_SERVER = Difference("name-server", "port 53 of 127.0.0.11 is taken, so no server can bind it on all addresses")
 
 
 @dataclass(frozen=True)
@@ -192,6 +194,10 @@ def _of_class(asked: Container, plan: Plan) -> Iterator[Difference]:
         yield _of_network(plan, "reach")
     elif asked.network:
         yield from _of_allow_lists(asked, plan)
+    if plan.get("transparentNetwork"):
+        yield _NAME_SERVER
+    elif plan.get("hosts") or plan.get("allPublicHosts"):
+        yield _VARIABLES
     if not plan.get("fullRoot"):
         yield Difference("root", "the class lacks full root, so the image's own user and folder do not apply")
     if not plan.get("evaluations"):

@@ -22,6 +22,8 @@ _MORE_IDS = "Raise the kubelet's userNamespaces.idsPerPod."
 class Kind(NamedTuple):
     changes_scores: bool
     remedy: str = ""
+    # False for a kind that strict runs of earlier releases had too, and that must therefore not stop them.
+    stops: bool = True
 
 
 KINDS = {
@@ -43,7 +45,9 @@ KINDS = {
     "ulimits": Kind(True, "Raise the limits of the nodes' container runtime."),
     "shared-localhost": Kind(True, "Accept this if the services call each other by name."),
     "unchecked": Kind(True, "Check that the class exists, and upgrade the server, the gateway and the plugin."),
+    "proxy-variables": Kind(True, "Give the class a transparent network.", stops=False),
     "proxy": Kind(False),
+    "name-server": Kind(False),
     "size": Kind(False, "Name a size in the task."),
     "variables": Kind(False, _NEW_CLASS),
     "tar-owners": Kind(False, _MORE_IDS),
@@ -85,7 +89,7 @@ class Policy:
             return "accepted"
         if not KINDS[name].changes_scores:
             return "note"
-        return "error" if self.strict else "warning"
+        return "error" if self.strict and KINDS[name].stops else "warning"
 
     def enforce(self, differences: Iterable[Difference]) -> None:
         """Raises a SandboxError with the reason Different if one of them is an error."""

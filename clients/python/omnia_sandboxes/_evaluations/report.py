@@ -79,9 +79,12 @@ class CheckedRun(harness.Run):
         names = {each.name for differences in by_task.values() for each in differences}
         self._printed |= names
         lines = self.checker.policy.describe(by_task)
-        if names & {"network", "proxy"}:
+        if names & {"network", "proxy", "proxy-variables"}:
             client = await harness.client()
             namespace = client._namespace or _gateway.default_namespace(client._token)
+            if "proxy-variables" in names:
+                lines.append("This gives new sandboxes a transparent network:")
+                lines.append(f"  kubectl sandbox allow -n {namespace} --runtime {self.runtime} --transparent-network")
             lines.append("Once any host is allowed, this shows the refused ones during a run:")
             lines.append(f"  kubectl logs -n {namespace} -l sandbox.omnia/egress-proxy --tail=-1 | grep NotAllowed")
         return lines

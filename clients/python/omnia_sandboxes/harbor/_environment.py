@@ -32,6 +32,7 @@ from .._evaluations.report import CheckedRun
 from .._evaluations.services import Service, start_all
 from .._evaluations.start import Start
 from .._evaluations.turns import Turns
+from .._results import CommandResult
 from .._settings import ALL_HOSTS
 from .._transport.front import retry
 from .._transport.wait import together
@@ -288,7 +289,10 @@ class OmniaEnvironment(BaseEnvironment):
             return await self._in_turn(lambda: action(sandbox), repeatable=True)
 
     async def _in_turn(self, action: Callable[[], Awaitable[T]], *, repeatable: bool = False) -> T:
-        return await self._turns.take(functools.partial(retry, action) if repeatable else action)
+        result = await self._turns.take(functools.partial(retry, action) if repeatable else action)
+        if isinstance(result, CommandResult) and result.notice:
+            self.logger.debug("Notice of the sandbox: %s", result.notice)  # The trial's log has this level too.
+        return result
 
     async def exec(
         self,

@@ -34,6 +34,7 @@ from .._evaluations.report import CheckedRun
 from .._evaluations.shell import limited
 from .._evaluations.start import Start
 from .._evaluations.turns import Turns
+from .._results import CommandResult
 
 T = TypeVar("T")
 
@@ -70,9 +71,12 @@ class Calls:
         return start
 
     async def _report(self, *differences: Difference) -> None:
-        listed: list[Any] = [asdict(each) for each in differences]
-        transcript().info({"sandbox": self._checked.describe(), "differences": listed}, source="omnia")
+        self._store(differences=[asdict(each) for each in differences])
         await self._run.announce(self._config.source, differences)
+
+    def _store(self, **fields: Any) -> None:
+        """Adds an event to the sample. Programs that read these expect differences in each."""
+        transcript().info({"sandbox": self._checked.describe(), "differences": [], **fields}, source="omnia")
 
     def _record(self, fault: SandboxError) -> None:
         self.fault = self.fault or fault
@@ -175,6 +179,8 @@ class Calls:
                     self._record(error)
             else:
                 self._last_was_cancelled = False
+                if isinstance(result, CommandResult) and result.notice:
+                    self._store(notice=result.notice)
                 return result
         raise self.fault
 

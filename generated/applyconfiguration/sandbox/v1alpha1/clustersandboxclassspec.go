@@ -101,6 +101,14 @@ func (b *ClusterSandboxClassSpecApplyConfiguration) WithEvaluations(value bool) 
 	return b
 }
 
+// WithTransparentNetwork sets the TransparentNetwork field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the TransparentNetwork field is set to the value of the last call.
+func (b *ClusterSandboxClassSpecApplyConfiguration) WithTransparentNetwork(value bool) *ClusterSandboxClassSpecApplyConfiguration {
+	b.SandboxClassSpecApplyConfiguration.TransparentNetwork = &value
+	return b
+}
+
 // WithAllowedSettings sets the AllowedSettings field in the declarative configuration to the given value
 // and returns the receiver, so that objects can be built by chaining "With" function invocations.
 // If called multiple times, the AllowedSettings field is set to the value of the last call.

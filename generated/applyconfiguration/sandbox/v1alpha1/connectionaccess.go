@@ -20,6 +20,10 @@ type ConnectionAccessApplyConfiguration struct {
 	// allPublicHosts is an alternative to hosts that allows every DNS name with a public address, except the hosts that another
 	// Connection of the sandbox names. It cannot be combined with credentials, browserSession or tls: Passthrough.
 	AllPublicHosts *bool `json:"allPublicHosts,omitempty"`
+	// transparent has the proxy change as little as it can. It passes TLS through, unless the sandbox has a list of
+	// hosts, or another Connection with requests or credentials. It sends plain HTTP to port 80, and uses TLS only if
+	// that port is closed. It requires allPublicHosts, and rules out requests, another port and clientCredentials: Remove.
+	Transparent *bool `json:"transparent,omitempty"`
 	// port is the port on the hosts. Defaults to 443. The connection to it always uses TLS.
 	Port *int32 `json:"port,omitempty"`
 	// tls is Inspect or Passthrough. Passthrough cannot be combined with requests or credentials. Defaults to Inspect, or to
@@ -55,6 +59,14 @@ func (b *ConnectionAccessApplyConfiguration) WithHosts(values ...string) *Connec
 // If called multiple times, the AllPublicHosts field is set to the value of the last call.
 func (b *ConnectionAccessApplyConfiguration) WithAllPublicHosts(value bool) *ConnectionAccessApplyConfiguration {
 	b.AllPublicHosts = &value
+	return b
+}
+
+// WithTransparent sets the Transparent field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Transparent field is set to the value of the last call.
+func (b *ConnectionAccessApplyConfiguration) WithTransparent(value bool) *ConnectionAccessApplyConfiguration {
+	b.Transparent = &value
 	return b
 }
 

@@ -53,6 +53,14 @@ func (b *ConnectionSpecApplyConfiguration) WithAllPublicHosts(value bool) *Conne
 	return b
 }
 
+// WithTransparent sets the Transparent field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Transparent field is set to the value of the last call.
+func (b *ConnectionSpecApplyConfiguration) WithTransparent(value bool) *ConnectionSpecApplyConfiguration {
+	b.ConnectionAccessApplyConfiguration.Transparent = &value
+	return b
+}
+
 // WithPort sets the Port field in the declarative configuration to the given value
 // and returns the receiver, so that objects can be built by chaining "With" function invocations.
 // If called multiple times, the Port field is set to the value of the last call.

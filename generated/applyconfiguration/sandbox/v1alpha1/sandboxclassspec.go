@@ -40,6 +40,11 @@ type SandboxClassSpecApplyConfiguration struct {
 	// full, commands get none of the tool server's variables for convenience, tar keeps no owners in a pod with only
 	// 65,536 user IDs, and the providers for evaluation harnesses use Docker's defaults. It requires fullRoot.
 	Evaluations *bool `json:"evaluations,omitempty"`
+	// transparentNetwork lets programs reach the allowed hosts without proxy variables: the tool server is their name
+	// server, on port 53 of 127.0.0.11. With fullRoot, the system's certificate store trusts the egress proxy. It
+	// requires toolServer. A sandbox keeps the variables if it has a runtimeClassName without fullRoot, or a Connection
+	// whose port is not 443.
+	TransparentNetwork *bool `json:"transparentNetwork,omitempty"`
 	// allowedSettings lets a request choose another image or size. It requires toolServer.
 	AllowedSettings *AllowedSettingsApplyConfiguration `json:"allowedSettings,omitempty"`
 	// user is the user that the sandbox's processes run as. Defaults to the user ID 65532. With fullRoot, it is the user
@@ -184,6 +189,14 @@ func (b *SandboxClassSpecApplyConfiguration) WithSnapshots(value bool) *SandboxC
 // If called multiple times, the Evaluations field is set to the value of the last call.
 func (b *SandboxClassSpecApplyConfiguration) WithEvaluations(value bool) *SandboxClassSpecApplyConfiguration {
 	b.Evaluations = &value
+	return b
+}
+
+// WithTransparentNetwork sets the TransparentNetwork field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the TransparentNetwork field is set to the value of the last call.
+func (b *SandboxClassSpecApplyConfiguration) WithTransparentNetwork(value bool) *SandboxClassSpecApplyConfiguration {
+	b.TransparentNetwork = &value
 	return b
 }
 

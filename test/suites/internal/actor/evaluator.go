@@ -16,6 +16,8 @@ type Evaluator struct {
 	// CAFile has the mirror's certificate authority.
 	CAFile   string
 	Registry Registry
+	// Tracker is the host outside the cluster that serves the mirror.
+	Tracker *framework.Tracker
 }
 
 // NewEvaluator installs the local overlay, and returns an evaluator with the plugin and the images.
@@ -28,7 +30,7 @@ func NewEvaluator(t *testing.T) Evaluator {
 	t.Cleanup(closeTracker)
 	caFile, err := p.ServeMirror(ctx, tracker, t.TempDir())
 	require.NoError(t, err)
-	return Evaluator{p, caFile, p.RunsRegistry("")}
+	return Evaluator{p, caFile, p.RunsRegistry(""), tracker}
 }
 
 // In is the same evaluator in a new namespace that enforces the baseline Pod Security Standard.

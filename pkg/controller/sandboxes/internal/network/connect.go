@@ -11,9 +11,15 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
-// Connect tells a new pod what it must wait for, and where its egress proxy is. There is an obstacle while the proxy
-// does not run.
-func (r *Step) Connect(ctx context.Context, w *step.Work, pod *corev1.Pod) (obstacle lifecycle.Obstacle, err error) {
+// Connect tells a new pod what it must wait for, where its egress proxy is, and how it resolves names. There is an
+// obstacle while the proxy does not run.
+func (r *Step) Connect(ctx context.Context, w *step.Work, pod *corev1.Pod) (lifecycle.Obstacle, error) {
+	obstacle, err := r.awaitNetwork(ctx, w, pod)
+	hostobjects.ResolveNames(pod, w.Sandbox, w.Egress.Services, r.Network.ClusterDNS)
+	return obstacle, err
+}
+
+func (r *Step) awaitNetwork(ctx context.Context, w *step.Work, pod *corev1.Pod) (obstacle lifecycle.Obstacle, err error) {
 	s := w.Sandbox
 	if !r.awaitsPolicy(s) {
 		return obstacle, nil

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"strings"
@@ -18,10 +19,16 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 )
 
+const (
+	transparentFlag = "transparent-network"
+	// internetSuffix follows the runtime's name in that of its Connection to all public hosts.
+	internetSuffix = "internet"
+)
+
 // access is what allow and init are told about hosts outside the cluster.
 type access struct {
 	hosts                    []string
-	internet                 bool
+	internet, transparent    bool
 	secret, username, header string
 	port                     int32
 	caFile                   string
@@ -29,6 +36,8 @@ type access struct {
 
 func (a *access) addFlags(flags *pflag.FlagSet) {
 	flags.BoolVar(&a.internet, "internet", false, "Allow all public hosts, without any credential")
+	flags.BoolVar(&a.transparent, transparentFlag, false, "Let programs reach the allowed hosts without proxy "+
+		"variables. With --internet, the proxy also leaves TLS unread where no rule needs it")
 	flags.StringVar(&a.secret, "secret", "",
 		"Send the credential in the Secret `NAME[:KEY]` to the hosts as a bearer token. The default key is token")
 	flags.StringVar(&a.username, "username", "",
@@ -62,6 +71,16 @@ func (a *access) check() error {
 	return nil
 }
 
+// warnOfOtherPorts says so if one of these Connections undoes a transparent network.
+func (a *access) warnOfOtherPorts(to io.Writer, all []*v1alpha1.Connection) {
+	for _, c := range all {
+		if port := defaulted(c).Spec.Port; a.transparent && port != v1alpha1.HTTPSPort {
+			fmt.Fprintf(to, "Warning: sandboxes keep the proxy variables, because Connection %s has the port %d.\n",
+				c.Name, port)
+		}
+	}
+}
+
 func (a *access) hasSettings() bool { return a.secret != "" || a.port != 0 || a.caFile != "" }
 
 // connections returns one Connection for the hosts and one for all public hosts, as far as they were asked for. Their
@@ -83,7 +102,8 @@ func (a *access) connections(runtime, name string) ([]*v1alpha1.Connection, erro
 		add(strings.Replace(a.hosts[0], patterns.Wildcard, "any.", 1), spec)
 	}
 	if a.internet {
-		add("internet", v1alpha1.ConnectionSpec{ConnectionAccess: v1alpha1.ConnectionAccess{AllPublicHosts: true}})
+		all := v1alpha1.ConnectionAccess{AllPublicHosts: true, Transparent: a.transparent}
+		add(internetSuffix, v1alpha1.ConnectionSpec{ConnectionAccess: all})
 	}
 	if len(out) > 0 {
 		out[0].Name = cmp.Or(name, out[0].Name)

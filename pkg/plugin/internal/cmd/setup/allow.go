@@ -48,7 +48,8 @@ func NewAllowCommand(f *cli.Factory) *cobra.Command {
 			"so that it applies to only one of them.",
 		Example: "  kubectl sandbox allow packages.example.com files.example.com\n" +
 			"  kubectl sandbox allow git.example.com --secret git-token --username robot\n" +
-			"  kubectl sandbox allow --internet",
+			"  kubectl sandbox allow --internet\n" +
+			"  kubectl sandbox allow --transparent-network",
 		Args: cli.Arguments(0, math.MaxInt),
 		RunE: f.Connected(&o.cluster, o.run),
 	}
@@ -66,7 +67,8 @@ func (o *allowOptions) run(cmd *cobra.Command, args []string) error {
 	if err := o.check(); err != nil {
 		return err
 	}
-	if len(o.hosts) == 0 && !o.internet {
+	converts := o.transparent
+	if len(o.hosts) == 0 && !o.internet && !converts {
 		return errors.New("write it as: kubectl sandbox allow HOST..., or give --internet")
 	}
 	g, err := o.grantOf(ctx)
@@ -74,10 +76,14 @@ func (o *allowOptions) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	o.dropAllowed(g.bound)
+	if !cmd.Flags().Changed(transparentFlag) {
+		o.transparent = g.spec.TransparentNetwork
+	}
 	wanted, err := o.connections(g.runtime.Name, o.name)
-	if err != nil || len(wanted) == 0 {
+	if err != nil || len(wanted) == 0 && !converts {
 		return err
 	}
+	o.warnOfOtherPorts(o.ErrOut, slices.Concat(g.bound, wanted))
 	var changes []change
 	for _, c := range wanted {
 		c.Namespace = o.cluster.Namespace
@@ -90,6 +96,9 @@ func (o *allowOptions) run(cmd *cobra.Command, args []string) error {
 	edits, err := g.bind(wanted)
 	if err != nil {
 		return err
+	}
+	if converts {
+		edits = append(edits, g.makeTransparent()...)
 	}
 	return o.applyAll(ctx, append(changes, edits...))
 }
@@ -206,7 +215,9 @@ func (o *allowOptions) creation(ctx context.Context, c *v1alpha1.Connection) ([]
 		return []change{{object: c, done: "Connection " + c.Name + " created"}}, nil
 	case err != nil:
 		return nil, err
-	case !equality.Semantic.DeepEqual(defaulted(existing).Spec, defaulted(c).Spec):
+	}
+	existing.Spec.Transparent = c.Spec.Transparent // it stays as it is, and allows the same hosts
+	if !equality.Semantic.DeepEqual(defaulted(existing).Spec, defaulted(c).Spec) {
 		return nil, fmt.Errorf("a different Connection %s exists: change it with kubectl edit connection %[1]s, "+
 			"or delete it and run this again", c.Name)
 	}
@@ -249,6 +260,28 @@ func (g *grant) bind(wanted []*v1alpha1.Connection) ([]change, error) {
 	}
 	binding, err := g.binding(unbound)
 	return append(changes, binding), err
+}
+
+// makeTransparent returns the changes that give the class a transparent network. Of the Connections, it changes only the
+// runtime's own to all public hosts, because other runtimes may use the rest.
+func (g *grant) makeTransparent() (changes []change) {
+	set := func(object client.Object, field, done string) {
+		patch := fmt.Appendf(nil, `{"spec": {%q: true}}`, field)
+		changes = append(changes, change{object, client.RawPatch(types.MergePatchType, patch), done})
+	}
+	if !g.spec.TransparentNetwork {
+		ref := lifecycle.ClassOf(g.declared)
+		set(g.class, "transparentNetwork", fmt.Sprintf("%s %s now has a transparent network", ref.Kind, ref.Name))
+	}
+	for _, c := range g.bound {
+		changed := c.DeepCopy()
+		changed.Spec.Transparent = true
+		isOwn := c.Name == g.runtime.Name+"-"+internetSuffix
+		if isOwn && !c.Spec.Transparent && validateConnection(changed) == nil {
+			set(c, "transparent", "Connection "+c.Name+" is now transparent")
+		}
+	}
+	return changes
 }
 
 // binding returns the change that binds Connections to the roles of their names.

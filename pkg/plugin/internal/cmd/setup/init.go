@@ -132,6 +132,9 @@ func (o *initOptions) HasWorkspace() bool {
 	return o.Project != "" || o.E2B && !o.FullRoot && !o.Snapshots && !o.Reuse
 }
 
+// TransparentNetwork reports whether the class gets that field.
+func (o *initOptions) TransparentNetwork() bool { return o.access.transparent }
+
 // ProjectPath returns the project's directory on the workspace volume.
 func (o *initOptions) ProjectPath() string { return "projects/" + o.Project }
 
@@ -162,7 +165,8 @@ func NewInitCommand(f *cli.Factory) *cobra.Command {
 		Short: "Print or apply the objects that a namespace needs for its first sandbox",
 		Args:  cli.Arguments(0, 1),
 		Example: "  kubectl sandbox init --image node:24-slim --apply\n" +
-			"  kubectl sandbox init --root --workdir /testbed --allow packages.example.com --apply\n" +
+			"  kubectl sandbox init --transparent-network --allow packages.example.com --apply\n" +
+			"  kubectl sandbox init --root --workdir /testbed --apply\n" +
 			"  kubectl sandbox init evals --evaluations --internet --apply\n" +
 			"  kubectl sandbox init machines --full-root --snapshots --apply\n" +
 			"  kubectl sandbox init --project shop --apply\n" +
@@ -304,11 +308,10 @@ func (o *initOptions) run(cmd *cobra.Command, args []string) error {
 		fmt.Fprintf(o.ErrOut, "Warning: %s. %s\n", missing, doctor.AddOmniaFields)
 	}
 	// Also without --apply, because the output may be piped to kubectl.
-	if o.FullRoot || o.Snapshots || o.HasWorkspace() {
-		if err := o.followExistingClass(cmd.Context(), cmd.Flags()); err != nil {
-			return err
-		}
+	if err := o.followExisting(cmd.Context(), cmd.Flags()); err != nil {
+		return err
 	}
+	o.access.warnOfOtherPorts(o.ErrOut, o.Connections)
 	if o.FullRoot {
 		if err := o.prepareFullRoot(cmd.Context()); err != nil {
 			return err

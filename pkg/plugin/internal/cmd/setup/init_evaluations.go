@@ -17,7 +17,7 @@ const (
 
 func (o *initOptions) addEvaluationsFlags(flags *pflag.FlagSet) {
 	flags.BoolVar(&o.Evaluations, "evaluations", false, "Run benchmarks that were written for Docker. It implies "+
-		"--full-root, --snapshots, --gateway-only and, for a new class, --groups. "+
+		"--full-root, --snapshots, --gateway-only and, for a new class, --groups and --transparent-network. "+
 		"It needs --internet, --allow or --no-network. By default, a "+
 		"task may name any image of Docker Hub, and reserves the size that it names, up to 16 CPUs, 64Gi of memory "+
 		"and 100Gi of disk. Without one, it reserves little and may use 8 CPUs, 16Gi and 50Gi")

@@ -17,10 +17,19 @@ type impliedOptions struct {
 	RemoveStaleLocks, GitBaseline bool
 }
 
-// followExistingClass keeps init from changing how the sandboxes of an existing class behave.
-func (o *initOptions) followExistingClass(ctx context.Context, flags *pflag.FlagSet) error {
+// followExisting keeps init from changing how the sandboxes of an existing class behave.
+func (o *initOptions) followExisting(ctx context.Context, flags *pflag.FlagSet) error {
 	class := &v1alpha1.SandboxClass{}
 	err := o.cluster.Get(ctx, o.Name+"-shell", class)
+	if o.apply && client.IgnoreNotFound(err) != nil { // printing needs no cluster
+		return fmt.Errorf("looking for an existing class: %w", err)
+	}
+	if !flags.Changed(transparentFlag) {
+		o.followExistingNetwork(ctx, class.Spec.TransparentNetwork || o.Evaluations && err != nil)
+	}
+	if !o.FullRoot && !o.Snapshots && !o.HasWorkspace() {
+		return nil
+	}
 	if o.Evaluations && o.GatewayOnly && !flags.Changed("groups") {
 		o.Allowed.Groups = err != nil || ptr.Deref(class.Spec.AllowedSettings, v1alpha1.AllowedSettings{}).Groups
 	}
@@ -29,14 +38,26 @@ func (o *initOptions) followExistingClass(ctx context.Context, flags *pflag.Flag
 		o.impliedOptions = impliedOptions{class.Spec.Hostname, tools.RemoveStaleLocks, tools.GitBaseline}
 		return o.checkNoConversion(class)
 	}
-	if o.apply && client.IgnoreNotFound(err) != nil { // printing needs no cluster
-		return fmt.Errorf("looking for an existing class: %w", err)
-	}
 	o.impliedOptions = impliedOptions{RemoveStaleLocks: o.Snapshots, GitBaseline: o.Project != ""}
 	if o.Snapshots || o.HasWorkspace() { // their files outlive a pod
 		o.Hostname = "sandbox"
 	}
 	return nil
+}
+
+// followExistingNetwork makes a new Connection to all public hosts as transparent as its class.
+func (o *initOptions) followExistingNetwork(ctx context.Context, transparent bool) {
+	o.access.transparent = transparent
+	for _, c := range o.Connections {
+		if !c.Spec.AllPublicHosts {
+			continue
+		}
+		c.Spec.Transparent = transparent
+		existing := &v1alpha1.Connection{}
+		if o.cluster.Get(ctx, c.Name, existing) == nil {
+			c.Spec.Transparent = existing.Spec.Transparent
+		}
+	}
 }
 
 // checkNoConversion refuses to give full root, snapshots or a workspace to an existing class, whose users rely on its

@@ -1,0 +1,151 @@
+// Package nameserver answers the DNS queries of a sandbox with a transparent network. It gives every name that the
+// egress proxy accepts the proxy's own address, and remembers the refused names for a notice.
+//
+// It runs in the tool server, where the sandbox's commands can replace it, so nothing outside the pod relies on it. It
+// caches nothing, so a change to the sandbox's list of hosts applies to the next query.
+package nameserver
+
+import (
+	"context"
+	"net/netip"
+	"strings"
+	"time"
+
+	"golang.org/x/net/dns/dnsmessage"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
+	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
+)
+
+const (
+	// IP is where Docker has its name server. The configuration of some programs names it.
+	IP = "127.0.0.11"
+	// queryTimeout is longer than the proxy waits for an unknown source.
+	queryTimeout = 7 * time.Second
+)
+
+// Config says where a Server gets its answers.
+type Config struct {
+	// Proxy is the egress proxy. It is not valid if the sandbox has no Connections.
+	Proxy netip.AddrPort
+	// Known has addresses for which nobody is asked, such as those of the allowed Services. Its names are in lower case.
+	Known map[string]netip.Addr
+	// Forward are the cluster's name servers, if the class allows DNS. They get the names that the proxy refuses.
+	Forward []netip.AddrPort
+	// ClusterDomain ends the names of the cluster's Services. It may be empty.
+	ClusterDomain string
+}
+
+// Server is the name server of one sandbox.
+type Server struct {
+	Refusals
+	config Config
+	proxy  proxyClient
+}
+
+// New returns a Server that does not listen yet.
+func New(config Config) *Server {
+	return &Server{config: config, proxy: newProxyClient(config.Proxy)}
+}
+
+// respond returns the response to a message that has arrived over a network; nil if it gets none.
+func (s *Server) respond(ctx context.Context, network string, query []byte) []byte {
+	var parser dnsmessage.Parser
+	asked, err := parser.Start(query)
+	if err != nil || asked.Response {
+		return nil
+	}
+	reply := dnsmessage.Message{Header: dnsmessage.Header{
+		ID: asked.ID, OpCode: asked.OpCode, RecursionDesired: asked.RecursionDesired,
+		Response: true, RecursionAvailable: true,
+	}}
+	questions, err := parser.AllQuestions()
+	if err != nil || len(questions) != 1 {
+		return pack(reply, dnsmessage.RCodeFormatError)
+	}
+	question := questions[0]
+	reply.Questions = questions
+	if asked.OpCode != 0 || question.Class != dnsmessage.ClassINET {
+		return pack(reply, dnsmessage.RCodeNotImplemented)
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	address, err := s.resolve(ctx, strings.TrimSuffix(lowerASCII(question.Name.String()), "."))
+	switch {
+	case err != nil:
+		return pack(reply, dnsmessage.RCodeServerFailure)
+	case address.IsValid():
+		reply.Answers = recordsOf(question, address)
+		return pack(reply, dnsmessage.RCodeSuccess)
+	case len(s.config.Forward) == 0:
+		return pack(reply, dnsmessage.RCodeNameError)
+	}
+	if response, err := forward(ctx, network, s.config.Forward, query); err == nil {
+		return response
+	}
+	return pack(reply, dnsmessage.RCodeServerFailure)
+}
+
+// resolve returns no valid address for a name that is refused or does not exist.
+func (s *Server) resolve(ctx context.Context, name string) (none netip.Addr, err error) {
+	if address, found := s.config.Known[name]; found {
+		return address, nil
+	}
+	inCluster := patterns.IsClusterName(name) || isBelow(name, s.config.ClusterDomain)
+	reason := noNetwork
+	switch {
+	case isBelow(name, "localhost"):
+		return netip.AddrFrom4([4]byte{127, 0, 0, 1}), nil
+	case !patterns.IsHost(name), isBelow(name, "arpa"):
+		return none, nil
+	case inCluster && len(s.config.Forward) > 0: // the search list would fill the proxy's log with refusals
+		return none, nil
+	case s.config.Proxy.IsValid():
+		reason, err = s.proxy.lookUp(ctx, name)
+	}
+	switch {
+	case err == nil && reason == "":
+		s.forget(name)
+		return s.config.Proxy.Addr(), nil
+	case err != nil, reason == rules.HostNotFound:
+		return none, err
+	case inCluster:
+		reason = serviceNotAllowed
+	}
+	s.note(name, reason)
+	return none, nil
+}
+
+func isBelow(name, domain string) bool {
+	return domain != "" && strings.HasSuffix("."+name, "."+domain)
+}
+
+// lowerASCII leaves other letters alone, because the lower case of some of them is ASCII.
+func lowerASCII(name string) string {
+	lower := []byte(name)
+	for i, c := range lower {
+		if 'A' <= c && c <= 'Z' {
+			lower[i] += 'a' - 'A'
+		}
+	}
+	return string(lower)
+}
+
+// recordsOf returns no record if the question asks for another type than that of the address. The TTL is zero.
+func recordsOf(question dnsmessage.Question, address netip.Addr) []dnsmessage.Resource {
+	header := dnsmessage.ResourceHeader{Name: question.Name, Class: question.Class}
+	switch {
+	case question.Type == dnsmessage.TypeA && address.Is4():
+		return []dnsmessage.Resource{{Header: header, Body: &dnsmessage.AResource{A: address.As4()}}}
+	case question.Type == dnsmessage.TypeAAAA && address.Is6():
+		return []dnsmessage.Resource{{Header: header, Body: &dnsmessage.AAAAResource{AAAA: address.As16()}}}
+	}
+	return nil
+}
+
+func pack(reply dnsmessage.Message, code dnsmessage.RCode) []byte {
+	reply.RCode = code
+	packed, _ := reply.Pack() // a name that was parsed can be packed
+	return packed
+}

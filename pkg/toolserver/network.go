@@ -1,0 +1,118 @@
+package toolserver
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"net/netip"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/altairalabs/omnia-sandboxes/internal/nameserver"
+	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/systemtrust"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+)
+
+const (
+	dnsPort = 53
+	// imageWgetrc is the file that the variable wgetVariable replaces.
+	imageWgetrc, wgetVariable = "/etc/wgetrc", "SYSTEM_WGETRC"
+)
+
+// network is what the tool server does for a transparent network. Without one, it only removes the certificates that a
+// snapshot has brought from such a sandbox.
+type network struct {
+	// names is nil without a transparent network.
+	names              *nameserver.Server
+	fullRoot, hasProxy bool
+	// connected is closed once the pod has its proxy's certificates.
+	connected chan struct{}
+}
+
+func (o Options) newNetwork() *network {
+	n := &network{fullRoot: o.FullRoot, hasProxy: o.hasTransparentProxy(), connected: make(chan struct{})}
+	if o.NameServer != nil {
+		n.names = nameserver.New(*o.NameServer)
+	}
+	return n
+}
+
+func (o Options) hasTransparentProxy() bool {
+	return o.NameServer != nil && o.NameServer.Proxy.IsValid()
+}
+
+// serveNames must be called before any command runs, which could take the address.
+func (n *network) serveNames(ctx context.Context) error {
+	if n.names == nil {
+		return nil
+	}
+	if err := n.names.Listen(ctx, netip.AddrPortFrom(netip.MustParseAddr(nameserver.IP), dnsPort)); err != nil {
+		return fmt.Errorf("starting the name server: %w: without full root, the pod must keep its sysctl "+
+			"net.ipv4.ip_unprivileged_port_start", err)
+	}
+	return nil
+}
+
+// AddRefusals adds the hosts that the name server has refused to a notice, which may be empty.
+func (n *network) AddRefusals(notice string) string {
+	if n.names == nil {
+		return notice
+	}
+	return n.names.AddTo(notice)
+}
+
+// InstallCertificates waits for the proxy's certificates, and makes the image's programs trust them.
+func (n *network) InstallCertificates() {
+	<-n.connected
+	var added, complete []byte
+	if n.hasProxy {
+		added = filesystem.ReadSettings(besideProgram(trust.AddedFile))
+		complete = filesystem.ReadSettings(besideProgram(trust.BundleFile))
+	}
+	var err error
+	switch root := onlyInSandbox("/"); {
+	case root == "":
+	case n.fullRoot:
+		err = systemtrust.Find(root).Install(added, complete)
+	case n.hasProxy:
+		err = systemtrust.InstallForChromium(root, added)
+	}
+	if err != nil {
+		log.Printf("some programs will not trust the egress proxy: %v", err)
+	}
+}
+
+func besideProgram(name string) string { return filepath.Join(filepath.Dir(aptSettingsFile()), name) }
+
+// useSystemBundle points the variables that would replace the system's store at that store, so that programs also trust
+// the certificates that a command adds to it.
+func useSystemBundle(env process.Environment, bundle string) {
+	ours := besideProgram(trust.BundleFile)
+	for i, variable := range env {
+		if name, value, _ := strings.Cut(variable, "="); value == ours && name != "NODE_EXTRA_CA_CERTS" {
+			env[i] = name + "=" + bundle
+		}
+	}
+}
+
+var (
+	wgetSetting = regexp.MustCompile(`(?m)^\s*\w.*`)
+	// debianWgetSetting is in Debian's file, and is wget's default too.
+	debianWgetSetting = regexp.MustCompile(`^\s*passive_ftp\s*=\s*on\s*$`)
+)
+
+// keepWgetSettings returns the variable that gives wget the image's file back, if that has settings of its own.
+func keepWgetSettings(env process.Environment, file string) process.Environment {
+	if env.Get(wgetVariable) != filepath.Join(toolsPath, trust.WgetFile) {
+		return nil
+	}
+	for _, setting := range wgetSetting.FindAll(filesystem.ReadSettings(file), -1) {
+		if !debianWgetSetting.Match(setting) {
+			return process.Environment{wgetVariable + "=" + file}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,110 @@
+package network
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/altairalabs/omnia-sandboxes/test/framework"
+	"github.com/altairalabs/omnia-sandboxes/test/suites/internal/actor"
+)
+
+const (
+	transparent = "--transparent-network "
+	fullRoot    = "--full-root "
+	internet    = "--internet "
+	wildcard    = "--allow '*.hosts.example.com' "
+)
+
+// addresses are the names that exist. support_network.py has them too.
+var addresses = map[string]string{
+	"www.hosts.example.com.":     framework.PublicHost,
+	"down.hosts.example.com.":    framework.DownHost,
+	"private.hosts.example.com.": "10.9.8.7",
+}
+
+// TestNetwork runs other people's HTTP clients in real sandboxes. The isolation suite has the guarantees.
+func TestNetwork(t *testing.T) {
+	e := actor.NewEvaluator(t)
+	e.Needs(e.LoadClientsImage(t.Context()))
+	e.Tracker.Handle("www.hosts.example.com", http.HandlerFunc(serveSite))
+	passes := func(flags string, tests ...string) func(actor.Evaluator) {
+		return func(e actor.Evaluator) {
+			inits(e, flags)
+			for _, test := range tests {
+				e.PassesUnittest(test)
+			}
+		}
+	}
+	const clients = "test_clients.ClientsTest"
+	e.RunsInParallel(map[string]func(actor.Evaluator){
+		"a wildcard, full root":   passes(transparent+wildcard+fullRoot, clients, "test_names.NamesTest"),
+		"a wildcard, no root":     passes(transparent+wildcard, clients),
+		"the internet, full root": passes(transparent+internet+fullRoot, clients, "test_names.InternetTest"),
+		"the internet, no root":   passes(transparent+internet, clients),
+		"an existing class":       passes(wildcard, "test_clients.VariablesTest"),
+		"snapshots and builds":    keepsOneAuthority,
+		"pools and reused pods":   passes(transparent+wildcard+"--reuse --pool 1", "test_names.ReuseTest"),
+		"a Service":               reachesAService,
+		"MCP":                     tellsOverMCP,
+	})
+}
+
+// serveSite has a page, and the parent of a Maven project.
+func serveSite(w http.ResponseWriter, r *http.Request) {
+	if !strings.HasSuffix(r.URL.Path, ".pom") {
+		fmt.Fprintln(w, "the site over TLS")
+		return
+	}
+	fmt.Fprint(w, `<project><modelVersion>4.0.0</modelVersion><groupId>com.example</groupId>
+		<artifactId>parent</artifactId><version>1</version><packaging>pom</packaging></project>`)
+}
+
+// inits leaves the sandbox of the session first running, which keeps the proxy and so the test's name server.
+func inits(e actor.Evaluator, flags string) {
+	if strings.Contains(flags, wildcard) {
+		flags += " --ca-file " + e.CAFile
+	}
+	e.Does("kubectl sandbox init -n $NS --apply --memory 2Gi --image $1 "+flags, framework.ClientsImage)
+	if strings.Contains(flags, internet) {
+		bundle, err := os.ReadFile(e.CAFile)
+		require.NoError(e.T, err)
+		patch := fmt.Sprintf(`{"spec": {"caBundle": %q}}`, bundle)
+		e.Does(`kubectl patch -n $NS connection my-agent-internet --type=merge -p "$1"`, patch)
+	}
+	e.Creates("first", "")
+	name := e.RunsPython(`import support; print(support.pod_of(Sandbox.connect("my-agent", "first")))`)
+	pod, err := e.Kube.CoreV1().Pods(e.NS).Get(e.T.Context(), name, metav1.GetOptions{})
+	require.NoError(e.T, err)
+	egress, err := e.EgressOf(e.T.Context(), pod, "sandbox-tools")
+	require.NoError(e.T, err)
+	egress.Resolves(e.T, func(name string) string { return addresses[name] })
+}
+
+func keepsOneAuthority(e actor.Evaluator) {
+	inits(e, transparent+wildcard+fullRoot+"--snapshots --images 'sandbox.omnia/*'")
+	require.NoError(e.T, e.LoadBusyboxImage(e.T.Context()))
+	e.PassesUnittest("test_trust")
+}
+
+func reachesAService(e actor.Evaluator) {
+	e.Does(`kubectl create service clusterip -n $NS db --tcp=5432
+		kubectl sandbox init -n $NS --apply --transparent-network --image $1
+		kubectl patch sbc -n $NS my-agent-shell --type=merge -p 'spec: {egress: {allowedServices: [{name: db}]}}'`,
+		framework.ClientsImage)
+	e.PassesUnittest("test_names.ServiceTest")
+}
+
+func tellsOverMCP(e actor.Evaluator) {
+	inits(e, transparent+wildcard)
+	said := e.WithToken().RunsInSession("first", "curl -sS https://other.example.com")
+	e.T.Log(said)
+	assert.Contains(e.T, said, "Could not resolve host")
+	assert.Regexp(e.T, `sandbox_notice.*No Connection of this sandbox allows other.example.com.*kubectl sandbox allow`, said)
+}
