@@ -116,13 +116,13 @@ func (n *network) finish(trusted []*x509.Certificate, err error) task.Answer {
 // addNameServerFlags declares the flags that configure serve's name server.
 func addNameServerFlags(flags *flag.FlagSet) *nameserver.Config {
 	config := &nameserver.Config{Known: map[string]netip.Addr{}}
-	flags.TextVar(&config.Proxy, "name-proxy", netip.AddrPort{}, "IP:port of the egress proxy that the name server asks")
+	flags.TextVar(&config.Proxy, "name-proxy", netip.AddrPort{}, "IP:port of the egress proxy, for the name server")
 	flags.Func("name", "NAME=IP that the name server knows; may be repeated", func(value string) (err error) {
 		name, address, _ := strings.Cut(value, "=")
 		config.Known[name], err = netip.ParseAddr(address)
 		return err
 	})
-	flags.Func("name-forward", "IP:port of a name server for all other names; may be repeated", func(value string) error {
+	flags.Func("name-forward", "IP:port of the cluster's name server; may be repeated", func(value string) error {
 		address, err := netip.ParseAddrPort(value)
 		config.Forward = append(config.Forward, address)
 		return err

@@ -7,6 +7,7 @@ package nameserver
 
 import (
 	"context"
+	"errors"
 	"net/netip"
 	"strings"
 	"time"
@@ -28,7 +29,7 @@ const (
 type Config struct {
 	// Proxy is the egress proxy. It is not valid if the sandbox has no Connections.
 	Proxy netip.AddrPort
-	// Known has addresses for which nobody is asked, such as those of the allowed Services. Its names are in lower case.
+	// Known maps names in lower case to fixed addresses, such as those of the allowed Services.
 	Known map[string]netip.Addr
 	// Forward are the cluster's name servers, if the class allows DNS. They get the names that the proxy refuses.
 	Forward []netip.AddrPort
@@ -114,8 +115,14 @@ func (s *Server) resolve(ctx context.Context, name string) (none netip.Addr, err
 		reason = serviceNotAllowed
 	}
 	s.note(name, reason)
+	if reason == rules.TooManyRequests {
+		return none, errBusy
+	}
 	return none, nil
 }
+
+// errBusy makes a program try again, instead of concluding that the name does not exist.
+var errBusy = errors.New("the sandbox is at its limit in the egress proxy")
 
 func isBelow(name, domain string) bool {
 	return domain != "" && strings.HasSuffix("."+name, "."+domain)

@@ -37,7 +37,7 @@ func newProxy(t testing.TB) *proxy {
 		label, _, _ := strings.Cut(name, ".")
 		reason, known := map[string]rules.Reason{
 			"allowed": "", "missing": rules.HostNotFound, "unlisted": rules.HostNotListed,
-			"private": rules.AddressNotAllowed, "broken": rules.HostUnreachable,
+			"private": rules.AddressNotAllowed, "broken": rules.HostUnreachable, "busy": rules.TooManyRequests,
 		}[label]
 		switch {
 		case label == "old": // a proxy of an earlier release answers every path with its certificate
@@ -102,6 +102,7 @@ func TestNames_ResolveAsTheProxySays_AndOnlyRefusalsAreNoticed(t *testing.T) {
 		"_http._tcp.example.com":  {"NXDOMAIN", ""},
 		"1.0.0.10.in-addr.arpa":   {"NXDOMAIN", ""},
 		"broken.example.com":      {"SERVFAIL", ""},
+		"busy.example.com":        {"SERVFAIL", "too many connections"},
 		"old.example.com":         {"SERVFAIL", ""},
 		"other.example.com":       {"NXDOMAIN", "No Connection of this sandbox allows other.example.com. Ask"},
 		"unlisted.example.com":    {"NXDOMAIN", "list of hosts does not include unlisted.example.com. Ask"},

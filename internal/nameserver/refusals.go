@@ -24,14 +24,18 @@ const (
 
 // explanations have the text of a notice, with HOSTS in place of the names.
 var explanations = map[rules.Reason]string{
-	noNetwork: "This sandbox has no network access, so it cannot reach HOSTS. Ask for a sandbox that has.",
+	noNetwork: "This sandbox has no network access, so it cannot reach HOSTS. " +
+		"Ask for a sandbox with network access.",
 	rules.HostNotAllowed: "No Connection of this sandbox allows HOSTS. " +
 		"Ask for one (kubectl sandbox allow HOST), then use a new sandbox.",
 	rules.HostNotListed: "This sandbox's list of hosts does not include HOSTS. Ask for the list to be extended.",
 	rules.AddressNotAllowed: "The egress proxy may not connect to the address of HOSTS. " +
 		"Ask for a Connection that names the host, and for its address in the server's --egress-allowed-cidr.",
 	serviceNotAllowed: "This sandbox does not know the address of HOSTS. " +
-		"Ask for the Service in the class's egress.allowedServices, then use a new sandbox.",
+		"Ask for the Service in the class's egress.allowedServices, and for egress.dns if it is headless or new. " +
+		"Then use a new sandbox.",
+	rules.TooManyRequests: "The egress proxy did not look up HOSTS, because this sandbox has too many connections. " +
+		"Close some, and try again.",
 }
 
 // Refusals collects the hosts that a sandbox was refused. The zero value is empty.

@@ -78,12 +78,12 @@ func (h *hold) check(set *rules.Set) {
 	if _, known := set.Source(h.client.address); !known {
 		err = errors.New("the sandbox has ended")
 	}
-	unlisted := set.CheckList(h.client.address, h.target.Host)
+	narrowed := set.CheckList(h.client.address, h.target.Host)
 	if err == nil && h.unread && !set.PassesThrough(h.client.address, connection) {
-		unlisted = cmp.Or(unlisted, errors.New("the sandbox's requests must now be inspected"))
+		narrowed = cmp.Or(narrowed, errors.New("the sandbox's requests must now be inspected"))
 	}
-	if unlisted != nil {
-		err = unlisted
+	if narrowed != nil {
+		err = narrowed
 		// A context closes it only in the background, which could be after the new list has been confirmed.
 		defer h.client.closeFor(rules.Revoked.Refuse("%v", err))
 	}

@@ -53,11 +53,13 @@ func lookUpWithin(ranges rules.Ranges, resolver *net.Resolver) func(context.Cont
 		}
 		addresses, err := resolver.LookupNetIP(ctx, "ip", name)
 		for _, address := range addresses {
+			address = address.Unmap()
 			network := "tcp6"
-			if address = address.Unmap(); address.Is4() {
+			if address.Is4() {
 				network = "tcp4"
 			}
-			if err = check(network, netip.AddrPortFrom(address, httpsPort).String(), nil); err == nil {
+			err = check(network, netip.AddrPortFrom(address, httpsPort).String(), nil)
+			if err == nil {
 				break
 			}
 		}

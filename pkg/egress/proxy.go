@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
@@ -58,6 +59,7 @@ type Proxy struct {
 	transports                                transports
 	memory                                    memory
 	connections, multiplexed, requests, dials counter
+	transparentTunnels                        atomic.Int64
 	// clients has each open *client as a key.
 	clients sync.Map
 	// server reads the requests of all connections: plain ones, and those whose TLS the proxy has ended.
@@ -93,8 +95,16 @@ func (p *Proxy) Serve(listener net.Listener) error {
 	return canary.AcceptEach(listener, func(conn net.Conn) { go p.serveConnection(newClient(conn)) })
 }
 
-// Shutdown waits until the requests in flight have ended, or ctx has.
-func (p *Proxy) Shutdown(ctx context.Context) error { return p.server.Shutdown(ctx) }
+// Shutdown waits until the requests in flight and the tunnels of transparent Connections have ended, or ctx has.
+func (p *Proxy) Shutdown(ctx context.Context) error {
+	err := p.server.Shutdown(ctx)
+	for ticks := time.Tick(shutdownPoll); p.transparentTunnels.Load() > 0 && ctx.Err() == nil; {
+		<-ticks
+	}
+	return err
+}
+
+const shutdownPoll = 100 * time.Millisecond
 
 // tlsRecord is the first byte of a TLS handshake.
 const tlsRecord = 0x16

@@ -174,3 +174,16 @@ func TestTransparent_PassesTLSThrough_UntilAListOrTheConnectionEndsThat(t *testi
 		})
 	}
 }
+
+func TestShutdown_WaitsForATransparentTunnel(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.allow(w.transparent)
+		conn := w.send(anyHost, rawGet(anyHost, ""))
+		const after = 5*time.Second + shutdownPoll/2
+		time.AfterFunc(after, func() { _ = conn.Close() })
+		go rest(conn)
+		began := time.Now()
+		require.NoError(w, w.proxy.Shutdown(w.Context()))
+		assert.InDelta(w, after, time.Since(began), float64(shutdownPoll))
+	})
+}

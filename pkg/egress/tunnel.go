@@ -216,6 +216,8 @@ func (p *Proxy) passThrough(ctx context.Context, c *client, connection *rules.Co
 		c.closeWhenIdle(idleTimeout)
 	} else {
 		c.closeWhenIdle(slowResponseTimeout)
+		p.transparentTunnels.Add(1)
+		defer p.transparentTunnels.Add(-1)
 	}
 	go func() {
 		_, err := io.Copy(host, c)

@@ -71,15 +71,12 @@ func Connect(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
 	}
 }
 
-// leadToProxy gives a pod the variables of its Connections. Without a transparent network, those and /etc/hosts name the
-// proxy.
+// leadToProxy gives a pod the variables of its Connections. Without a transparent network, the variables and
+// /etc/hosts name the proxy.
 func leadToProxy(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
 	class := &s.Spec.Class
 	hostname := cmp.Or(pod.Spec.Hostname, pod.Name)
 	variables := slices.Concat(variablesOf(class), s.Spec.Egress.Env, proxyVariables(s, hostname, network))
-	if !usesSystemStore(&s.Spec) { // it is not among the reserved variables, because earlier releases did not set it
-		variables = append(variables, v1alpha1.EnvVar{Name: "SYSTEM_WGETRC", Value: inTools(trust.WgetFile)})
-	}
 	env := environment(variables)
 	if !s.Spec.HasTransparentNetwork() {
 		env = withOwnAddress(env)
@@ -89,11 +86,6 @@ func leadToProxy(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
 		}
 	}
 	pod.Spec.Containers[0].Env = withNodeAddresses(env, class)
-}
-
-// usesSystemStore reports whether the tool server adds the proxy's certificates to the image's own.
-func usesSystemStore(spec *v1alpha1.SandboxSpec) bool {
-	return spec.HasTransparentNetwork() && spec.Class.FullRoot
 }
 
 func inTools(file string) string { return v1alpha1.ToolsPath + "/" + file }
@@ -148,7 +140,7 @@ func proxyVariables(s *v1alpha1.Sandbox, hostname string, network Network) []v1a
 			network.ProxyIP, rules.ProxyPort, strings.Join(direct, "|"))
 	}
 	set(inTools(trust.BundleFile), slices.Concat(v1alpha1.BundleVariables, moreBundleVariables)...)
-	if !usesSystemStore(&s.Spec) {
+	if !s.Spec.HasTransparentNetwork() || !s.Spec.Class.FullRoot { // otherwise apt uses the system's store
 		set(inTools(trust.AptFile), "APT_CONFIG")
 	}
 	set(java, v1alpha1.JavaVariable)

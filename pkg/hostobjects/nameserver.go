@@ -109,7 +109,8 @@ func serviceNames(namespace string, key types.NamespacedName, domain string) (na
 	return append(names, name, name+".svc", name+".svc."+domain)
 }
 
-// mountPolicies lets a tool server without full root give Chromium the proxy's certificates.
+// mountPolicies lets a tool server without full root give Chromium the proxy's certificates. A volume in place of
+// the managed policies would lift the image's restrictions.
 func mountPolicies(pod *corev1.Pod, s *v1alpha1.Sandbox) {
 	if s.Spec.Class.FullRoot {
 		return
@@ -118,7 +119,8 @@ func mountPolicies(pod *corev1.Pod, s *v1alpha1.Sandbox) {
 	pod.Spec.Volumes = append(pod.Spec.Volumes, volume)
 	main := &pod.Spec.Containers[0]
 	for i, folder := range trust.PolicyFolders() {
-		mount := corev1.VolumeMount{Name: volume.Name, MountPath: folder, ReadOnly: i > 0}
+		at := folder + "/" + trust.RecommendedPolicies
+		mount := corev1.VolumeMount{Name: volume.Name, MountPath: at, ReadOnly: i > 0}
 		main.VolumeMounts = append(main.VolumeMounts, mount)
 	}
 }

@@ -70,6 +70,7 @@ func commandEnvironment(workdir string) process.Environment {
 func containerEnvironment() process.Environment {
 	env := process.Environment(os.Environ())
 	limitWorkers(&env, cpuLimit(cgroup.Open(os.DirFS("/")), env), runtime.NumCPU())
+	configureWget(&env)
 	return env
 }
 

@@ -14,7 +14,6 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/systemtrust"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
 )
 
@@ -67,7 +66,7 @@ func (o Options) prepareFullRoot() (*fullRoot, error) {
 	if err := settings.chooseWorkdir(o.Workdir); err != nil {
 		return nil, err
 	}
-	env := process.Environment(os.Environ())
+	env := containerEnvironment()
 	prepared := aptSettingsFile()
 	var kept []string
 	if o.hasTransparentProxy() {

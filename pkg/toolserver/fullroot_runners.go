@@ -24,7 +24,7 @@ func (f *fullRoot) environment() process.Environment {
 		env.Unset("APT_CONFIG")
 	}
 	if f.SystemBundle != "" {
-		useSystemBundle(env, f.SystemBundle)
+		useSystemBundle(&env, f.SystemBundle)
 	}
 	if f.Evaluations && hasFewIDs() { // tar would fail on an archive from Windows or a large company
 		env.Set("TAR_OPTIONS", strings.TrimSpace("--no-same-owner "+env.Get("TAR_OPTIONS")))

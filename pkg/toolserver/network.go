@@ -67,17 +67,17 @@ func (n *network) AddRefusals(notice string) string {
 // InstallCertificates waits for the proxy's certificates, and makes the image's programs trust them.
 func (n *network) InstallCertificates() {
 	<-n.connected
-	var added, complete []byte
-	if n.hasProxy {
-		added = filesystem.ReadSettings(besideProgram(trust.AddedFile))
-		complete = filesystem.ReadSettings(besideProgram(trust.BundleFile))
+	if !n.hasProxy {
+		n.RemoveCertificates()
+		return
 	}
+	added := filesystem.ReadSettings(besideProgram(trust.AddedFile))
 	var err error
 	switch root := onlyInSandbox("/"); {
 	case root == "":
 	case n.fullRoot:
-		err = systemtrust.Find(root).Install(added, complete)
-	case n.hasProxy:
+		err = systemtrust.Find(root).Install(added, filesystem.ReadSettings(besideProgram(trust.BundleFile)))
+	default:
 		err = systemtrust.InstallForChromium(root, added)
 	}
 	if err != nil {
@@ -85,15 +85,36 @@ func (n *network) InstallCertificates() {
 	}
 }
 
+// RemoveCertificates undoes InstallCertificates, also that of a snapshot's sandbox.
+func (n *network) RemoveCertificates() {
+	root := onlyInSandbox("/")
+	if root == "" || !n.fullRoot {
+		return
+	}
+	if err := systemtrust.Find(root).Install(nil, nil); err != nil {
+		log.Printf("the system's store keeps the certificates of an egress proxy: %v", err)
+	}
+}
+
 func besideProgram(name string) string { return filepath.Join(filepath.Dir(aptSettingsFile()), name) }
 
-// useSystemBundle points the variables that would replace the system's store at that store, so that programs also trust
-// the certificates that a command adds to it.
-func useSystemBundle(env process.Environment, bundle string) {
+// configureWget is needed because wget reads no variable that names certificates.
+func configureWget(env *process.Environment) {
+	if env.Get("SSL_CERT_FILE") == besideProgram(trust.BundleFile) {
+		env.SetDefault(wgetVariable, besideProgram(trust.WgetFile))
+	}
+}
+
+// useSystemBundle points the variables that would replace the system's store at that store, so that programs also
+// trust the certificates that a command adds to it.
+func useSystemBundle(env *process.Environment, bundle string) {
+	if env.Get(wgetVariable) == besideProgram(trust.WgetFile) {
+		env.Unset(wgetVariable)
+	}
 	ours := besideProgram(trust.BundleFile)
-	for i, variable := range env {
+	for i, variable := range *env {
 		if name, value, _ := strings.Cut(variable, "="); value == ours && name != "NODE_EXTRA_CA_CERTS" {
-			env[i] = name + "=" + bundle
+			(*env)[i] = name + "=" + bundle
 		}
 	}
 }
@@ -106,7 +127,7 @@ var (
 
 // keepWgetSettings returns the variable that gives wget the image's file back, if that has settings of its own.
 func keepWgetSettings(env process.Environment, file string) process.Environment {
-	if env.Get(wgetVariable) != filepath.Join(toolsPath, trust.WgetFile) {
+	if chosen := env.Get(wgetVariable); chosen == "" || chosen != besideProgram(trust.WgetFile) {
 		return nil
 	}
 	for _, setting := range wgetSetting.FindAll(filesystem.ReadSettings(file), -1) {

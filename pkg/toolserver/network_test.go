@@ -13,7 +13,7 @@ import (
 
 func TestWget_KeepsTheImagesFile_IfThatHasSettingsOfItsOwn(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "wgetrc")
-	ours := process.Environment{wgetVariable + "=/.omnia/wgetrc"}
+	ours := process.Environment{wgetVariable + "=" + besideProgram("wgetrc")}
 	assert.Empty(t, keepWgetSettings(ours, file))
 	for settings, want := range map[string]process.Environment{
 		"#tries = 20\n\npassive_ftp = on\n":   nil,

@@ -199,7 +199,7 @@ func (o Options) serve(ctx context.Context, guard *poduse.Guard) error {
 		return err
 	}
 	close(s.network.connected)
-	if s.snapshots == nil { // otherwise that follows the listing
+	if s.snapshots == nil { // with snapshots, they are installed after the image's files have been listed
 		s.network.InstallCertificates()
 	}
 	if o.GitBaseline != "" { // only now, because git is the image's program

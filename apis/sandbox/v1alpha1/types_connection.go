@@ -100,7 +100,8 @@ type ConnectionAccess struct {
 	AllPublicHosts bool `json:"allPublicHosts,omitempty"`
 	// transparent has the proxy change as little as it can. It passes TLS through, unless the sandbox has a list of
 	// hosts, or another Connection with requests or credentials. It sends plain HTTP to port 80, and uses TLS only if
-	// that port is closed. It requires allPublicHosts, and rules out requests, another port and clientCredentials: Remove.
+	// that port is closed. It requires allPublicHosts, and rules out requests, another port and
+	// clientCredentials: Remove.
 	// +optional
 	Transparent bool `json:"transparent,omitempty"`
 	// port is the port on the hosts. Defaults to 443. The connection to it always uses TLS.

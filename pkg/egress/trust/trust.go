@@ -57,11 +57,11 @@ func Files() []string { return []string{BundleFile, JavaFile, AddedFile, AptFile
 
 // PolicyFolders returns where Chromium, Chrome and Chrome for Testing read their policies, which can add certificates.
 func PolicyFolders() []string {
-	return []string{
-		"/etc/chromium/policies/managed", "/etc/opt/chrome/policies/managed",
-		"/etc/opt/chrome_for_testing/policies/managed",
-	}
+	return []string{"/etc/chromium/policies", "/etc/opt/chrome/policies", "/etc/opt/chrome_for_testing/policies"}
 }
+
+// The subfolders of each of the PolicyFolders.
+const ManagedPolicies, RecommendedPolicies = "managed", "recommended"
 
 // offer is what a sandbox is to trust beside the public roots.
 type offer struct {
@@ -81,7 +81,7 @@ func (o *offer) digest() []byte {
 func Serve(w io.Writer, authority *keys.Authority, connections []rules.Connection) (err error) {
 	o := offer{Authority: authority.Certificate.Raw}
 	for _, c := range connections {
-		if c.Passthrough || c.PassthroughUnlessListed {
+		if c.Passthrough || c.PlainHTTP { // a transparent one may begin to pass through at any time
 			o.Roots += c.CABundle + "\n"
 		}
 	}

@@ -68,8 +68,6 @@
       - name: JAVA_TOOL_OPTIONS
         value: -Djavax.net.ssl.trustStore=/.omnia/ca-bundle.p12 -Dhttps.proxyHost=10.96.0.7
           -Dhttps.proxyPort=3128 -Dhttp.nonProxyHosts=localhost|127.0.0.1|::1|0.0.0.0|my-agent-4k2qz7c3mvx5a-0|mirror|mirror.my-agents|mirror.my-agents.svc|mirror.my-agents.svc.cluster.local|app.my-agents|app.my-agents.svc|app.my-agents.svc.cluster.local
-      - name: SYSTEM_WGETRC
-        value: /.omnia/wgetrc
       - name: KUBERNETES_SERVICE_HOST
       - name: KUBERNETES_SERVICE_PORT
       - name: KUBERNETES_SERVICE_PORT_HTTPS

@@ -61,8 +61,6 @@ spec:
       value: /.omnia/apt.conf
     - name: JAVA_TOOL_OPTIONS
       value: -Djavax.net.ssl.trustStore=/.omnia/ca-bundle.p12
-    - name: SYSTEM_WGETRC
-      value: /.omnia/wgetrc
     - name: KUBERNETES_SERVICE_HOST
     - name: KUBERNETES_SERVICE_PORT
     - name: KUBERNETES_SERVICE_PORT_HTTPS
@@ -118,12 +116,12 @@ spec:
       name: sandbox-tools
       readOnly: true
       subPath: etc/gitconfig
-    - mountPath: /etc/chromium/policies/managed
+    - mountPath: /etc/chromium/policies/recommended
       name: policies-phegx53udhrt6
-    - mountPath: /etc/opt/chrome/policies/managed
+    - mountPath: /etc/opt/chrome/policies/recommended
       name: policies-phegx53udhrt6
       readOnly: true
-    - mountPath: /etc/opt/chrome_for_testing/policies/managed
+    - mountPath: /etc/opt/chrome_for_testing/policies/recommended
       name: policies-phegx53udhrt6
       readOnly: true
     workingDir: /tmp

@@ -50,6 +50,8 @@ type Builder struct {
 type Network interface {
 	// InstallCertificates repairs the system's certificate store, which a step may have replaced.
 	InstallCertificates()
+	// RemoveCertificates keeps them out of the files that later stages copy.
+	RemoveCertificates()
 	// AddRefusals adds the hosts that were refused since the last call to a notice, which may be empty.
 	AddRefusals(notice string) string
 }

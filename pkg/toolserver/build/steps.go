@@ -75,6 +75,9 @@ func (s *steps) runAll(ctx context.Context) (failed int, _ error) {
 			return number, fmt.Errorf("step %d (%s) has failed: %w", number, title, err)
 		}
 	}
+	if s.stage.Copied && s.network != nil {
+		s.network.RemoveCertificates()
+	}
 	if len(s.later) > 0 {
 		return 0, nil
 	}

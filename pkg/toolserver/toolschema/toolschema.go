@@ -65,7 +65,9 @@ func schemaOf(t reflect.Type) *jsonschema.Schema {
 func outputSchemaOf(t reflect.Type) *jsonschema.Schema {
 	schema := schemaOf(t)
 	walk(schema, func(s *jsonschema.Schema) { s.AdditionalProperties = nil })
-	schema.Properties[NoticeField] = &jsonschema.Schema{Type: "string", Description: "says which files or processes the sandbox has lost, or which hosts it was refused, and why"}
+	schema.Properties[NoticeField] = &jsonschema.Schema{
+		Type: "string", Description: "says which files or processes the sandbox has lost, or which hosts it was refused",
+	}
 	return schema
 }
 

@@ -21,6 +21,11 @@ each -exec stat -c '%N %F %a %u:%g'; each -type f -exec stat -c '%n has %h names
 PROCESS = "id -u; id -g; pwd; env"
 # The pod's name, the empty addresses of the API server, and the difference tar-owners.
 OF_RUNTIME = re.compile(r"HOSTNAME=|KUBERNETES_\w+=$|TAR_OPTIONS=--no-same-owner$")
+# The empty folders in which the build's sandbox had the certificates of its egress proxy.
+OF_CERTIFICATES = re.compile(
+    r"\S*/(etc(/ssl(/certs)?|/opt|/(chromium|opt/chrome|opt/chrome_for_testing)(/policies(/managed)?)?)?"
+    r"|usr(/local(/share(/ca-certificates)?)?)?) directory 755 0:0"
+)
 
 
 def archive(mode):
@@ -103,5 +108,6 @@ async def test_a_build_equals_that_of_buildah(buildah, context, monkeypatch, nam
     assert len(tree) > 100
 
     async with started("compose.yaml") as sandbox:
-        assert lines((await sandbox.exec(["sh", "-c", TREE], user="root")).stdout) == tree
+        ours = lines((await sandbox.exec(["sh", "-c", TREE], user="root")).stdout)
+        assert {line for line in ours if line in tree or not OF_CERTIFICATES.fullmatch(line)} == tree
         assert lines((await sandbox.exec(["sh", "-c", PROCESS])).stdout) == process

@@ -39,8 +39,8 @@ find / -xdev \( -path /proc -o -path /sys -o -path /dev -o -path '/.omnia*' -o -
   -o -path /etc/resolv.conf -o -path /run \) -prune -o \( -user 65534 -o -group 65534 \) ! -type l -print |
   while IFS= read -r f; do touch -c -r "$f" "$f" || echo "$f"; done | head -n 1"""
 
-# Prints the hosts that bypass the egress proxy, and then the addresses and names of a group's members. It prints nothing
-# in a sandbox without proxy variables.
+# Prints the hosts that bypass the egress proxy, and then the addresses and names of a group's members. It prints
+# nothing in a sandbox without proxy variables.
 DIRECT_HOSTS = """[ -n "$NO_PROXY" ] || exit 0; printf %s "$NO_PROXY"; while read -r address name rest; do
   [ "$rest" != "# member of the group" ] || printf ,%s "$address" "$name"; done </etc/hosts"""
 

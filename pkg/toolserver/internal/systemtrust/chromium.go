@@ -3,8 +3,6 @@ package systemtrust
 import (
 	"encoding/json"
 	"errors"
-	"io/fs"
-	"os"
 	"path/filepath"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
@@ -14,16 +12,16 @@ import (
 const policyFile = ".sandbox-certificates.json"
 
 // InstallForChromium makes Chromium and Chrome trust the certificates in added, in a sandbox without full root. Its pod
-// has one volume at all their folders for policies, and only the first of these is writable.
+// has one volume at all their folders for recommended policies, and only the first of these is writable.
 func InstallForChromium(root string, added []byte) error {
-	return writePolicy(filepath.Join(root, trust.PolicyFolders()[0]), certificatesIn(added))
+	return writePolicy(filepath.Join(root, trust.PolicyFolders()[0], trust.RecommendedPolicies), certificatesIn(added))
 }
 
 // writePolicies is needed because Chromium reads neither the system's store nor a variable.
 func writePolicies(root string, certificates [][]byte) error {
 	var errs []error
 	for _, folder := range trust.PolicyFolders() {
-		errs = append(errs, writePolicy(filepath.Join(root, folder), certificates))
+		errs = append(errs, writePolicy(filepath.Join(root, folder, trust.ManagedPolicies), certificates))
 	}
 	return errors.Join(errs...)
 }
@@ -34,8 +32,5 @@ func writePolicy(folder string, certificates [][]byte) error {
 		policy, _ := json.Marshal(map[string][][]byte{"CACertificates": certificates}) // bytes cannot fail
 		return write(path, policy)
 	}
-	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
+	return remove(path)
 }

@@ -7,7 +7,6 @@ package systemtrust
 
 import (
 	"bytes"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -24,7 +23,9 @@ const (
 	ownPrefix = "omnia-sandboxes-"
 	// authorityPrefix begins the common name of each egress proxy's authority.
 	authorityPrefix = "Omnia Sandboxes egress-"
-	maxBundle       = 16 << 20
+	// These lines enclose the public roots in a bundle that Install has created.
+	createdBegin = "# The image has no certificate store, so its sandbox has added these roots.\n"
+	createdEnd   = "# End of the added roots.\n"
 )
 
 // layout is where a family of distributions has its store.
@@ -78,8 +79,8 @@ func (s Store) Bundle() string { return s.bundle }
 func (s Store) at(path ...string) string { return filepath.Join(s.root, filepath.Join(path...)) }
 
 // Install makes the store trust the certificates in added, in place of those of any earlier call. All others stay. An
-// image without a store gets the bundle complete, which must include them. With nothing to add or remove, Install
-// writes nothing.
+// image without a store starts from the bundle complete, which has the public roots. With nothing to add or remove,
+// Install writes nothing. It never removes a folder, on which a later step of a build may rely.
 func (s Store) Install(added, complete []byte) error {
 	anchors, _ := filepath.Glob(s.at(s.anchors, ownPrefix+"*.crt")) // the pattern is valid
 	wanted := certificatesIn(added)
@@ -90,77 +91,34 @@ func (s Store) Install(added, complete []byte) error {
 	for _, anchor := range anchors {
 		earlier = append(earlier, certificatesIn(filesystem.ReadSettings(anchor))...)
 	}
-	// The bundle comes first, because only the anchors show what must be removed from it.
-	if err := s.updateBundle(earlier, wanted, complete); err != nil {
-		return err
-	}
-	return errors.Join(s.updateAnchors(anchors, wanted), s.updateLinks(wanted), writePolicies(s.root, wanted))
-}
-
-// certificatesIn returns the DER of each certificate in a text.
-func certificatesIn(text []byte) (certificates [][]byte) {
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-		certificates = append(certificates, block.Bytes)
-	}
-	return certificates
-}
-
-func encode(certificate []byte) []byte {
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate})
-}
-
-func (s Store) updateBundle(earlier, wanted [][]byte, complete []byte) error {
 	old, err := readBundle(s.at(s.bundle))
-	switch {
-	case errors.Is(err, fs.ErrNotExist) && len(wanted) == 0:
-		return nil
-	case errors.Is(err, fs.ErrNotExist):
-		return write(s.at(s.bundle), complete)
-	case err != nil:
+	if errors.Is(err, fs.ErrNotExist) {
+		old = []byte(createdBegin + string(complete) + createdEnd)
+		earlier = slices.Concat(earlier, wanted)
+	} else if err != nil {
 		return err
 	}
-	ours := slices.Concat(earlier, wanted)
-	next := without(old, func(certificate []byte) bool {
-		isSame := func(other []byte) bool { return bytes.Equal(certificate, other) }
+	kept := without(old, func(certificate []byte) bool {
 		// A COPY from another image can bring an authority without its anchor.
-		return slices.ContainsFunc(ours, isSame) || bytes.Contains(certificate, []byte(authorityPrefix))
+		return contains(earlier, certificate) || bytes.Contains(certificate, []byte(authorityPrefix))
 	})
-	if len(next) > 0 && !bytes.HasSuffix(next, []byte("\n")) {
-		next = append(next, '\n')
+	// What the image trusts already gets no anchor, so that a later call does not remove it.
+	ofImage := certificatesIn(kept)
+	ours := slices.DeleteFunc(slices.Clone(wanted), func(der []byte) bool { return contains(ofImage, der) })
+
+	// The bundle is written first, because only the anchors show what must be removed from it.
+	if err := s.writeBundle(with(kept, ours)); err != nil {
+		return err
 	}
-	for _, certificate := range wanted {
-		next = append(next, encode(certificate)...)
-	}
-	return write(s.at(s.bundle), next)
+	return errors.Join(s.updateAnchors(anchors, ours), s.updateLinks(ours), writePolicies(s.root, wanted))
 }
 
-// without returns a bundle that lacks some of its certificates, and is otherwise unchanged.
-func without(bundle []byte, unwanted func(certificate []byte) bool) (kept []byte) {
-	const begin = "-----BEGIN "
-	for {
-		block, rest := pem.Decode(bundle)
-		if block == nil {
-			return append(kept, bundle...)
-		}
-		read := bundle[:len(bundle)-len(rest)]
-		if unwanted(block.Bytes) {
-			read = read[:bytes.LastIndex(read, []byte(begin))]
-		}
-		kept = append(kept, read...)
-		bundle = rest
+// writeBundle removes a bundle that Install has created, once it has only the public roots.
+func (s Store) writeBundle(bundle []byte) error {
+	if bytes.HasPrefix(bundle, []byte(createdBegin)) && bytes.HasSuffix(bundle, []byte(createdEnd)) {
+		return remove(s.at(s.bundle))
 	}
-}
-
-// readBundle refuses what a command may have put in the bundle's place, such as a FIFO.
-func readBundle(path string) ([]byte, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return nil, err
-	}
-	if !info.Mode().IsRegular() || info.Size() > maxBundle {
-		return nil, fmt.Errorf("%s is not a file of at most %d MiB", path, maxBundle>>20)
-	}
-	return os.ReadFile(path)
+	return write(s.at(s.bundle), bundle)
 }
 
 func (s Store) anchor(i int) string {
@@ -212,19 +170,4 @@ func (s Store) link(certificate []byte, anchor string) error {
 			return err
 		}
 	}
-}
-
-// write replaces the file to which a path leads, and keeps its mode.
-func write(path string, content []byte) error {
-	mode := fs.FileMode(0o644)
-	if resolved, err := filepath.EvalSymlinks(path); err == nil {
-		path = resolved
-	}
-	if info, err := os.Stat(path); err == nil {
-		mode = info.Mode().Perm()
-	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return err
-	}
-	return filesystem.Replace(path, bytes.NewReader(content), mode)
 }

@@ -62,7 +62,7 @@ func TestInstall_ReplacesWhatItHasAdded_AndKeepsTheRest(t *testing.T) {
 		}
 		for _, folder := range trust.PolicyFolders() {
 			var policy struct{ CACertificates [][]byte }
-			require.NoError(t, json.Unmarshal([]byte(read(t, store.at(folder, policyFile))), &policy))
+			require.NoError(t, json.Unmarshal([]byte(read(t, store.at(folder, trust.ManagedPolicies, policyFile))), &policy))
 			assert.Equal(t, certificatesIn(second), policy.CACertificates)
 		}
 
@@ -79,6 +79,30 @@ func TestInstall_WithoutAnchorsOrCertificates_LeavesAnAuthorityThatTheUserHasAdd
 	require.NoError(t, write(store.at(store.bundle), byHand))
 	require.NoError(t, store.Install(nil, nil))
 	assert.Equal(t, string(byHand), read(t, store.at(store.bundle)))
+}
+
+func TestInstall_ARootThatTheImageTrustsToo_Stays(t *testing.T) {
+	store, corporate := Find(t.TempDir()), certificate(t, "corporate")
+	require.NoError(t, write(store.at(store.bundle), corporate))
+	require.NoError(t, store.Install(slices.Concat(certificate(t, authorityPrefix+"first"), corporate), nil))
+	require.NoError(t, store.Install(nil, nil))
+	assert.Equal(t, string(corporate), read(t, store.at(store.bundle)))
+}
+
+func TestInstall_AnImageWithoutAStore_HasOneUntilNothingIsAdded(t *testing.T) {
+	authority, public, own := certificate(t, authorityPrefix+"first"), certificate(t, "public"), certificate(t, "own")
+	store := Find(t.TempDir())
+	path := store.at(store.bundle)
+	install := func() { require.NoError(t, store.Install(authority, slices.Concat(authority, public))) }
+	install()
+	assert.Equal(t, certificatesIn(slices.Concat(public, authority)), certificatesIn([]byte(read(t, path))))
+	require.NoError(t, store.Install(nil, nil))
+	assert.NoFileExists(t, path)
+
+	install()
+	require.NoError(t, write(path, append([]byte(read(t, path)), own...)))
+	require.NoError(t, store.Install(nil, nil))
+	assert.Equal(t, certificatesIn(slices.Concat(public, own)), certificatesIn([]byte(read(t, path))))
 }
 
 func TestInstall_AFIFOInPlaceOfTheBundle_IsAnError(t *testing.T) {

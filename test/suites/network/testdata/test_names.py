@@ -85,7 +85,7 @@ class ReuseTest(unittest.TestCase):
             self.assertEqual(output_of(sandbox, f"curl -fsS https://{SITE}"), OVER_TLS)
             self.assertIn("a.example.com", sandbox.commands.run("dig +tcp a.example.com").notice)
             # The next claim must find neither a policy of this one, nor the real one missing.
-            policies = "cd /etc/chromium/policies/managed; ls -A; rm .sandbox-*; echo {} >left.json"
+            policies = "cd /etc/chromium/policies/recommended; ls -A; rm .sandbox-*; echo {} >left.json"
             self.assertEqual(output_of(sandbox, policies), ".sandbox-certificates.json")
             pods.add(pod_of(sandbox))
             sandbox.kill(now=True)

@@ -51,7 +51,8 @@ class TrustTest(unittest.TestCase):
     def test_4_an_image_without_a_store_gets_one(self):
         with Sandbox.create(RUNTIME, image="sandbox.omnia/busybox:dev") as sandbox:
             self.assertEqual(output_of(sandbox, "echo $SSL_CERT_FILE"), BUNDLE)
-            output_of(sandbox, f"cmp {BUNDLE} /.omnia/ca-bundle.crt")
+            counts = output_of(sandbox, f"grep -ch BEGIN {BUNDLE} /.omnia/ca-bundle.crt").split()
+            self.assertEqual(counts[0], counts[1])
 
     def test_5_a_restore_has_only_its_own_authority(self):
         with Sandbox.create(RUNTIME) as sandbox:

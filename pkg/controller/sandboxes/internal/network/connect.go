@@ -19,7 +19,8 @@ func (r *Step) Connect(ctx context.Context, w *step.Work, pod *corev1.Pod) (life
 	return obstacle, err
 }
 
-func (r *Step) awaitNetwork(ctx context.Context, w *step.Work, pod *corev1.Pod) (obstacle lifecycle.Obstacle, err error) {
+func (r *Step) awaitNetwork(ctx context.Context, w *step.Work,
+	pod *corev1.Pod) (obstacle lifecycle.Obstacle, err error) {
 	s := w.Sandbox
 	if !r.awaitsPolicy(s) {
 		return obstacle, nil

@@ -71,7 +71,7 @@ func (a *access) check() error {
 	return nil
 }
 
-// warnOfOtherPorts says so if one of these Connections undoes a transparent network.
+// warnOfOtherPorts prints a warning for each Connection whose port rules out a transparent network.
 func (a *access) warnOfOtherPorts(to io.Writer, all []*v1alpha1.Connection) {
 	for _, c := range all {
 		if port := defaulted(c).Spec.Port; a.transparent && port != v1alpha1.HTTPSPort {

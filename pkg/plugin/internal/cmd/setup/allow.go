@@ -262,8 +262,8 @@ func (g *grant) bind(wanted []*v1alpha1.Connection) ([]change, error) {
 	return append(changes, binding), err
 }
 
-// makeTransparent returns the changes that give the class a transparent network. Of the Connections, it changes only the
-// runtime's own to all public hosts, because other runtimes may use the rest.
+// makeTransparent returns the changes that give the class a transparent network. Of the Connections, it changes only
+// the runtime's own to all public hosts, because other runtimes may use the rest.
 func (g *grant) makeTransparent() (changes []change) {
 	set := func(object client.Object, field, done string) {
 		patch := fmt.Appendf(nil, `{"spec": {%q: true}}`, field)
