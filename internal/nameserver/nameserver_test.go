@@ -138,7 +138,7 @@ func TestForwarding_GetsWhatTheProxyRefuses_OverTheSameNetwork(t *testing.T) {
 
 func TestNotice_NamesFiveHostsAtMost_AndEachOnce(t *testing.T) {
 	var r Refusals
-	for _, host := range strings.Fields("a b a c d e f") {
+	for host := range strings.FieldsSeq("a b a c d e f") {
 		r.note(host, noNetwork)
 	}
 	assert.Regexp(t, `^Earlier\. This .* reach a, b, c, d, e\. .*Further hosts`, r.AddTo("Earlier."))

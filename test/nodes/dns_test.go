@@ -120,6 +120,18 @@ func TestDNS_DefaultPeers_OnlyAClassWithDNSResolves(t *testing.T) {
 	assert.Zero(t, exitCode)
 }
 
+func TestDNS_ATransparentNetwork_ForwardsOnlyForAClassWithDNS(t *testing.T) {
+	t.Parallel()
+	transparent := func(class *framework.ClassWrapper, _ *framework.ToolRegistryWrapper) {
+		class.With(func(spec *v1alpha1.SandboxClassSpec) { spec.TransparentNetwork = true })
+	}
+	s := newWorld(t, transparent, withDNS).acquire(second, "s")
+	s.resolves()
+	assert.Contains(t, s.run("cat /etc/resolv.conf"), "nameserver 127.0.0.11")
+	assert.Contains(t, s.run("timeout 3 nc -v -w 1 kube-dns.kube-system 53 -e true 2>&1"), s.Info.NameServer)
+	assert.Contains(t, newWorld(t, transparent).acquire(second, "s").run(lookup), "NXDOMAIN")
+}
+
 func TestDNS_WrongPeer_TheClaimAndDoctorNameTheFlag(t *testing.T) {
 	t.Cleanup(setDNSPeer(t, "kube-system/k8s-app=other-dns"))
 	newWorld(t, withDNS).acquire(second, "s").cannotResolve()

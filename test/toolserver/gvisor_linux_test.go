@@ -75,7 +75,9 @@ func (c gVisorContainer) writeBundle(t *testing.T, bundle string) {
 		{"destination": "/dev/shm", "type": "tmpfs", "source": "shm"},
 	}
 	if c.fullRoot {
-		granted := []string{"CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER", "CAP_KILL", "CAP_SETGID", "CAP_SETUID"}
+		granted := []string{
+			"CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER", "CAP_KILL", "CAP_NET_BIND_SERVICE", "CAP_SETGID", "CAP_SETUID",
+		}
 		process["capabilities"] = object{"bounding": granted, "effective": granted, "permitted": granted}
 	} else {
 		process["capabilities"] = object{}
@@ -97,6 +99,17 @@ func (c gVisorContainer) writeBundle(t *testing.T, bundle string) {
 	})
 	require.NoError(t, err)
 	write(t, bundle, "config.json", string(config))
+}
+
+func TestRuntime_UnderGVisor_TheNameServerAnswers(t *testing.T) {
+	if *runsc == "" {
+		t.Skip("make test-gvisor runs it")
+	}
+	s := startGVisor(t, gVisorContainer{fullRoot: true, flags: []string{"--name-server", "--name=db=10.96.0.8"}}).as("")
+	for _, options := range []string{"", "use-vc"} { // over UDP and TCP
+		configure := "printf 'nameserver 127.0.0.11\\noptions " + options + "\\n' >/etc/resolv.conf; "
+		assert.Contains(t, s.sh(configure+"getent hosts db"), "10.96.0.8")
+	}
 }
 
 func TestRuntime_UnderGVisor_ASnapshotKeepsOrNamesEachFolder(t *testing.T) {

@@ -58,6 +58,14 @@ class ClientsTest(unittest.TestCase):
                     self.assertIn(page, output_of(self.sandbox, f"{command} {scheme}://{SITE}/", timeout=180))
                     print(f"{name} fetches {scheme}")
 
+    def test_without_root_a_client_of_the_system_store_needs_our_bundle(self):
+        if output_of(self.sandbox, "id -u") == "0":
+            self.skipTest("root has the system's store")
+        for name in ("Debian's urllib3", "PHP with libcurl"):
+            self.assertNotIn(OVER_TLS, self.sandbox.commands.run(f"{WITH_FULL_ROOT[name]} https://{SITE}/").stdout)
+        given = WITH_FULL_ROOT["PHP with libcurl"].replace("php", "php -d curl.cainfo=/.omnia/ca-bundle.crt")
+        self.assertEqual(output_of(self.sandbox, f"{given} https://{SITE}/"), OVER_TLS)
+
     def test_maven_fetches_a_parent(self):
         said = output_of(self.sandbox, "mvn -B -V -f /tmp/pom.xml -Dmaven.repo.local=/tmp/m2 validate", timeout=180)
         self.assertRegex(said, rf"(?s)Apache Maven 3\.9.*Downloaded from central: https://{SITE}.*BUILD SUCCESS")
