@@ -24,9 +24,10 @@ func (p *Proxy) forward(w http.ResponseWriter, r *http.Request, target rules.Tar
 	if err != nil {
 		return err
 	}
+	// A tunnel has a port. Some programs open none, and send an https URL to the proxy in the clear.
+	plain := connection.PlainHTTP && target.Port == 0 && r.URL.Scheme != "https"
 	target.Port = connection.Port
 	to := &url.URL{Scheme: "https", Host: strings.TrimSuffix(target.String(), ":443"), Path: cmp.Or(r.URL.Path, "/"), RawQuery: r.URL.RawQuery}
-	plain := connection.PlainHTTP && e.client.target.Host == ""
 	if plain {
 		to.Scheme = "http"
 		e.port = httpPort

@@ -139,6 +139,7 @@ func TestPlainHTTP_GoesToPort80_OrByTLSIfThatIsClosed(t *testing.T) {
 		assert.Equal(w, "200 plain", w.get("http://"+anyHost))
 		assert.Contains(w, w.audited(), `"port":80`)
 		assert.Equal(w, "200 by TLS", w.get("http://secure.example.com"))
+		assert.Contains(w, rest(w.send("", "GET https://"+anyHost+"/ HTTP/1.0\r\n\r\n")), "by TLS")
 		assert.Equal(w, "200 by TLS", w.get("http://"+api), "a credential never travels in the clear")
 		w.allow(func(s *rules.Set) { w.transparent(s); listed(s, rules.ListedSource{Hosts: []string{anyHost}}) })
 		assert.Equal(w, "200 by TLS", w.get("https://"+anyHost), "nor does an inspected request")

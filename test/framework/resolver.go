@@ -9,8 +9,8 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 )
 
-// Resolves is the name server of both replicas until the test ends. A pod of the local cluster has none, and asks its own
-// loopback. address gets each name that is asked for, with its last dot, and returns nothing if it does not exist.
+// Resolves is the name server of both replicas until the test ends. A pod of the local cluster has none, and asks its
+// own loopback. address gets each name that is asked for, with its last dot, and returns nothing if it does not exist.
 func (e *Egress) Resolves(t testing.TB, address func(name string) string) {
 	for i := range e.Replicas {
 		network, err := NetworkOf(&e.Replicas[i], ProxyProgram)

@@ -66,7 +66,8 @@ const ManagedPolicies, RecommendedPolicies = "managed", "recommended"
 // offer is what a sandbox is to trust beside the public roots.
 type offer struct {
 	Authority []byte `json:"authority"`
-	// Roots are the caBundles of the Connections whose TLS may be passed through, and whose hosts the sandbox verifies itself. The authority signs them.
+	// Roots are the caBundles of the Connections whose TLS may be passed through, and whose hosts the sandbox verifies
+	// itself. The authority signs them.
 	Roots     string `json:"roots"`
 	Signature []byte `json:"signature"`
 }
