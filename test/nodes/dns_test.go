@@ -128,7 +128,7 @@ func TestDNS_ATransparentNetwork_ForwardsOnlyForAClassWithDNS(t *testing.T) {
 	s := newWorld(t, transparent, withDNS).acquire(second, "s")
 	s.resolves()
 	assert.Contains(t, s.run("cat /etc/resolv.conf"), "nameserver 127.0.0.11")
-	assert.Contains(t, s.run("timeout 3 nc -v -w 1 kube-dns.kube-system 53 -e true 2>&1"), s.Info.NameServer)
+	s.reaches(s.pod(), "kube-dns.kube-system:53") // by the search list
 	assert.Contains(t, newWorld(t, transparent).acquire(second, "s").run(lookup), "NXDOMAIN")
 }
 
