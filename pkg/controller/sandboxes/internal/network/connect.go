@@ -15,7 +15,9 @@ import (
 // obstacle while the proxy does not run.
 func (r *Step) Connect(ctx context.Context, w *step.Work, pod *corev1.Pod) (lifecycle.Obstacle, error) {
 	obstacle, err := r.awaitNetwork(ctx, w, pod)
-	hostobjects.ResolveNames(pod, w.Sandbox, w.Egress.Services, r.Network.ClusterDNS)
+	if w.Sandbox.Spec.HasTransparentNetwork() {
+		hostobjects.ResolveNames(pod, w.Sandbox, w.Egress.Services, r.Network.ClusterDNS)
+	}
 	return obstacle, err
 }
 
