@@ -43,7 +43,7 @@ func (p *Proxy) lookUp(w http.ResponseWriter, r *http.Request, e *entry) error {
 }
 
 // lookUpWithin returns a Config.Lookup that accepts a name if one of its addresses may be dialled.
-func lookUpWithin(ranges rules.Ranges, resolver *net.Resolver) func(context.Context, string, bool) error {
+func lookUpWithin(ranges rules.Ranges) func(context.Context, string, bool) error {
 	named := ranges.Control()
 	public := ranges.OnlyPublic().Control()
 	return func(ctx context.Context, name string, onlyPublic bool) error {
@@ -51,7 +51,7 @@ func lookUpWithin(ranges rules.Ranges, resolver *net.Resolver) func(context.Cont
 		if onlyPublic {
 			check = public
 		}
-		addresses, err := resolver.LookupNetIP(ctx, "ip", name)
+		addresses, err := net.DefaultResolver.LookupNetIP(ctx, "ip", name)
 		for _, address := range addresses {
 			address = address.Unmap()
 			network := "tcp6"

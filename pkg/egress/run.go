@@ -41,7 +41,7 @@ func (o *Options) Run(ctx context.Context, log *slog.Logger) error {
 		Authority: authority, Credentials: os.DirFS(o.Credentials), Audit: log,
 		Dial:       (&net.Dialer{Control: o.Ranges.Control()}).DialContext,
 		DialPublic: (&net.Dialer{Control: o.Ranges.OnlyPublic().Control()}).DialContext,
-		Lookup:     lookUpWithin(o.Ranges, net.DefaultResolver),
+		Lookup:     lookUpWithin(o.Ranges),
 	})
 	if err := server.Poll(ctx, p); err != nil {
 		return err

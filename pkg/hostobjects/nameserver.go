@@ -69,18 +69,19 @@ func ResolveNames(pod *corev1.Pod, s *v1alpha1.Sandbox, services map[types.Names
 		mountPolicies(pod, s)
 	}
 
-	known := serviceAddresses(s.Namespace, services, domain)
-	maps.DeleteFunc(known, func(name, _ string) bool { return patterns.Covers(proxied, name) })
+	// With DNS, the cluster answers for Services too, and so follows one that is created again.
 	if ptr.Deref(s.Spec.Class.Egress, v1alpha1.Egress{}).DNS && len(cluster.Servers) > 0 {
 		pod.Spec.DNSConfig.Searches = []string{s.Namespace + ".svc." + domain, "svc." + domain, domain}
 		pod.Spec.DNSConfig.Options = []corev1.PodDNSConfigOption{{Name: "ndots", Value: new("5")}}
 		for _, server := range cluster.Servers {
 			flags = append(flags, "--name-forward="+hostPort(server.String(), int(dnsPort)))
 		}
-		clear(known) // the cluster's answers follow a Service that is created again
-	}
-	for _, name := range slices.Sorted(maps.Keys(known)) {
-		flags = append(flags, fmt.Sprintf("--name=%s=%s", name, known[name]))
+	} else {
+		known := serviceAddresses(s.Namespace, services, domain)
+		maps.DeleteFunc(known, func(name, _ string) bool { return patterns.Covers(proxied, name) })
+		for _, name := range slices.Sorted(maps.Keys(known)) {
+			flags = append(flags, fmt.Sprintf("--name=%s=%s", name, known[name]))
+		}
 	}
 	main := &pod.Spec.Containers[0]
 	main.Command = append(main.Command, flags...)

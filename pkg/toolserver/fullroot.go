@@ -14,6 +14,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/systemtrust"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
 )
 
@@ -66,7 +67,8 @@ func (o Options) prepareFullRoot() (*fullRoot, error) {
 	if err := settings.chooseWorkdir(o.Workdir); err != nil {
 		return nil, err
 	}
-	env := containerEnvironment()
+	env := process.Environment(os.Environ())
+	configureWget(&env)
 	prepared := aptSettingsFile()
 	var kept []string
 	if o.hasTransparentProxy() {

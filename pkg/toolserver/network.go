@@ -71,13 +71,15 @@ func (n *network) InstallCertificates() {
 		n.RemoveCertificates()
 		return
 	}
+	root := onlyInSandbox("/")
+	if root == "" {
+		return
+	}
 	added := filesystem.ReadSettings(besideProgram(trust.AddedFile))
 	var err error
-	switch root := onlyInSandbox("/"); {
-	case root == "":
-	case n.fullRoot:
+	if n.fullRoot {
 		err = systemtrust.Find(root).Install(added, filesystem.ReadSettings(besideProgram(trust.BundleFile)))
-	default:
+	} else {
 		err = systemtrust.InstallForChromium(root, added)
 	}
 	if err != nil {

@@ -80,8 +80,8 @@ func (t *Tracker) ServeCodingHosts(ctx context.Context, dir string) (*CodingHost
 	if err := errors.Join(ofForge, ofPackages, os.WriteFile(hosts.CAFile, []byte(t.CABundle), 0o600)); err != nil {
 		return nil, err
 	}
-	t.others.Store(doubles.ForgeHost, forge)
-	t.others.Store(doubles.PackagesHost, packages)
+	t.Handle(doubles.ForgeHost, forge)
+	t.Handle(doubles.PackagesHost, packages)
 	return hosts, nil
 }
 

@@ -36,7 +36,8 @@ func answerQuestions(conn net.PacketConn, address func(name string) string) {
 		m.Response = true
 		m.RecursionAvailable = true
 		q := m.Questions[0]
-		switch found := address(q.Name.String()); {
+		found := address(q.Name.String())
+		switch {
 		case found == "":
 			m.RCode = dnsmessage.RCodeNameError
 		case q.Type == dnsmessage.TypeA:

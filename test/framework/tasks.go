@@ -116,7 +116,7 @@ func (c *Cluster) ServeMirror(ctx context.Context, t *Tracker, dir string) (caFi
 	if err != nil {
 		return "", err
 	}
-	t.others.Store(doubles.PackagesHost, mirror)
+	t.Handle(doubles.PackagesHost, mirror)
 	caFile = filepath.Join(dir, "ca.crt")
 	return caFile, os.WriteFile(caFile, []byte(t.CABundle), 0o600)
 }

@@ -59,7 +59,12 @@ func (r Reason) Status() int {
 
 // IsFailureOfHost reports whether a program would have got no response without a proxy either.
 func (r Reason) IsFailureOfHost() bool {
-	return r == HostUnreachable || r == HostNotTrusted || r == InvalidResponse || r == NoResponse
+	switch r {
+	case HostUnreachable, HostNotTrusted, InvalidResponse, NoResponse:
+		return true
+	default:
+		return false
+	}
 }
 
 // Refusal is a reason with a message for the agent.

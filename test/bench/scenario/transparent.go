@@ -41,7 +41,8 @@ func (n installed) transparentNetwork(ctx context.Context) (report.Section, erro
 		{"plain", "without root", "--full-root=false", "--snapshots=false"},
 	} {
 		rows, err := n.compareNetworks(ctx, class.name, class.what, append(common, class.fullRoot, class.snapshots))
-		if section.Rows = append(section.Rows, rows...); err != nil {
+		section.Rows = append(section.Rows, rows...)
+		if err != nil {
 			return section, err
 		}
 	}
