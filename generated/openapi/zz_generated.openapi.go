@@ -2965,7 +2965,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 					},
 					"hostname": {
 						SchemaProps: spec.SchemaProps{
-							Description: "hostname is the host name of all the class's pods, a DNS label. Defaults to each pod's name, which changes at a resume. Programs such as Chromium refuse files that they have locked under another name.",
+							Description: "hostname is the host name of all the class's pods, a DNS label. Defaults to each pod's name, which changes at a resume. Programs such as Chromium refuse files that they have locked under another name. With transparentNetwork, a member of a group has its own name instead.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -7476,7 +7476,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 					},
 					"hostname": {
 						SchemaProps: spec.SchemaProps{
-							Description: "hostname is the host name of all the class's pods, a DNS label. Defaults to each pod's name, which changes at a resume. Programs such as Chromium refuse files that they have locked under another name.",
+							Description: "hostname is the host name of all the class's pods, a DNS label. Defaults to each pod's name, which changes at a resume. Programs such as Chromium refuse files that they have locked under another name. With transparentNetwork, a member of a group has its own name instead.",
 							Type:        []string{"string"},
 							Format:      "",
 						},

@@ -1,5 +1,6 @@
-// Package nameserver answers the DNS queries of a sandbox with a transparent network. It gives every name that the
-// egress proxy accepts the proxy's own address, and remembers the refused names for a notice.
+// Package nameserver answers the DNS queries of a sandbox with a transparent network. It answers for the members of the
+// sandbox's group, gives every name that the egress proxy accepts the proxy's own address, and remembers the refused
+// names for a notice.
 //
 // It runs in the tool server, where the sandbox's commands can replace it, so nothing outside the pod relies on it. It
 // caches nothing, so a change to the sandbox's list of hosts applies to the next query.
@@ -10,6 +11,7 @@ import (
 	"errors"
 	"net/netip"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/net/dns/dnsmessage"
@@ -23,6 +25,8 @@ const (
 	IP = "127.0.0.11"
 	// queryTimeout is longer than the proxy waits for an unknown source.
 	queryTimeout = 7 * time.Second
+	// maxUDPResponse is the size that every resolver accepts. It repeats its query over TCP to get a larger response.
+	maxUDPResponse = 512
 )
 
 // Config says where a Server gets its answers.
@@ -40,13 +44,16 @@ type Config struct {
 // Server is the name server of one sandbox.
 type Server struct {
 	Refusals
-	config Config
-	proxy  proxyClient
+	config  Config
+	proxy   proxyClient
+	members atomic.Pointer[zone]
 }
 
 // New returns a Server that does not listen yet.
 func New(config Config) *Server {
-	return &Server{config: config, proxy: newProxyClient(config.Proxy)}
+	s := &Server{config: config, proxy: newProxyClient(config.Proxy)}
+	s.members.Store(&zone{})
+	return s
 }
 
 // respond returns the response to a message that has arrived over a network; nil if it gets none.
@@ -70,15 +77,19 @@ func (s *Server) respond(ctx context.Context, network string, query []byte) []by
 		return pack(reply, dnsmessage.RCodeNotImplemented)
 	}
 
+	name := canonical(question.Name.String())
+	if records, found := s.members.Load().lookUp(name); found {
+		return answer(reply, network, records...)
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	address, err := s.resolve(ctx, strings.TrimSuffix(lowerASCII(question.Name.String()), "."))
+	address, err := s.resolve(ctx, name)
 	switch {
 	case err != nil:
 		return pack(reply, dnsmessage.RCodeServerFailure)
 	case address.IsValid():
-		reply.Answers = recordsOf(question, address)
-		return pack(reply, dnsmessage.RCodeSuccess)
+		return answer(reply, network, addressRecord(address))
 	case len(s.config.Forward) == 0:
 		return pack(reply, dnsmessage.RCodeNameError)
 	}
@@ -128,9 +139,10 @@ func isBelow(name, domain string) bool {
 	return domain != "" && strings.HasSuffix("."+name, "."+domain)
 }
 
-// lowerASCII leaves other letters alone, because the lower case of some of them is ASCII.
-func lowerASCII(name string) string {
-	lower := []byte(name)
+// canonical returns a name in lower case and without a final dot. It converts only ASCII letters, because the lower
+// case of some others is ASCII.
+func canonical(name string) string {
+	lower := []byte(strings.TrimSuffix(name, "."))
 	for i, c := range lower {
 		if 'A' <= c && c <= 'Z' {
 			lower[i] += 'a' - 'A'
@@ -139,16 +151,43 @@ func lowerASCII(name string) string {
 	return string(lower)
 }
 
-// recordsOf returns no record if the question asks for another type than that of the address. The TTL is zero.
-func recordsOf(question dnsmessage.Question, address netip.Addr) []dnsmessage.Resource {
-	header := dnsmessage.ResourceHeader{Name: question.Name, Class: question.Class}
-	switch {
-	case question.Type == dnsmessage.TypeA && address.Is4():
-		return []dnsmessage.Resource{{Header: header, Body: &dnsmessage.AResource{A: address.As4()}}}
-	case question.Type == dnsmessage.TypeAAAA && address.Is6():
-		return []dnsmessage.Resource{{Header: header, Body: &dnsmessage.AAAAResource{AAAA: address.As16()}}}
+func addressRecord(address netip.Addr) dnsmessage.ResourceBody {
+	if address.Is4() {
+		return &dnsmessage.AResource{A: address.As4()}
 	}
-	return nil
+	return &dnsmessage.AAAAResource{AAAA: address.As16()}
+}
+
+// answer responds with those of a name's records that have the question's type. Their TTL is zero. A name without any
+// records does not exist.
+func answer(reply dnsmessage.Message, network string, records ...dnsmessage.ResourceBody) []byte {
+	if len(records) == 0 {
+		return pack(reply, dnsmessage.RCodeNameError)
+	}
+	question := reply.Questions[0]
+	header := dnsmessage.ResourceHeader{Name: question.Name, Class: question.Class}
+	for _, record := range records {
+		if typeOf(record) == question.Type {
+			reply.Answers = append(reply.Answers, dnsmessage.Resource{Header: header, Body: record})
+		}
+	}
+	response := pack(reply, dnsmessage.RCodeSuccess)
+	for network == "udp" && len(response) > maxUDPResponse {
+		reply.Truncated = true
+		reply.Answers = reply.Answers[1:]
+		response = pack(reply, dnsmessage.RCodeSuccess)
+	}
+	return response
+}
+
+func typeOf(record dnsmessage.ResourceBody) dnsmessage.Type {
+	switch record.(type) {
+	case *dnsmessage.AResource:
+		return dnsmessage.TypeA
+	case *dnsmessage.AAAAResource:
+		return dnsmessage.TypeAAAA
+	}
+	return dnsmessage.TypePTR
 }
 
 func pack(reply dnsmessage.Message, code dnsmessage.RCode) []byte {

@@ -1,6 +1,7 @@
 package nameserver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
+	"github.com/altairalabs/omnia-sandboxes/internal/peers"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
 )
@@ -76,12 +78,17 @@ func start(t *testing.T, config Config) running {
 	}}
 }
 
-// lookUp returns what Go's resolver makes of the responses.
-func (r running) lookUp(t *testing.T, network, name string) string {
-	resolver := &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
+// resolver uses only this network. If it is empty, the resolver chooses.
+func (r running) resolver(only string) *net.Resolver {
+	return &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, chosen, _ string) (net.Conn, error) {
+		network := cmp.Or(only, chosen)
 		return (&net.Dialer{}).DialContext(ctx, network, r.at[network].String())
 	}}
-	addresses, err := resolver.LookupHost(t.Context(), name+".")
+}
+
+// lookUp returns what Go's resolver makes of the responses.
+func (r running) lookUp(t *testing.T, network, name string) string {
+	addresses, err := r.resolver(network).LookupHost(t.Context(), name+".")
 	switch failure, failed := errors.AsType[*net.DNSError](err); {
 	case failed && failure.IsNotFound:
 		return "NXDOMAIN"
@@ -179,7 +186,10 @@ func TestListen_NoOtherSocketCanShareTheAddress(t *testing.T) {
 
 // Whatever arrives, the proxy is asked only about host names, and a response is valid and has only our addresses.
 func FuzzRespond(f *testing.F) {
-	for _, name := range []string{"allowed.example.com.", "other.example.com.", "\u212a.example.com.", "a b.c\n.", "."} {
+	for _, name := range []string{
+		"allowed.example.com.", "other.example.com.", "\u212a.example.com.", "a b.c\n.", ".", "db.",
+		"1.0.0.127.in-addr.arpa.",
+	} {
 		question := dnsmessage.Question{Name: dnsmessage.MustNewName(name), Type: dnsmessage.TypeA, Class: 1}
 		query, err := (&dnsmessage.Message{Questions: []dnsmessage.Question{question}}).Pack()
 		require.NoError(f, err)
@@ -188,6 +198,7 @@ func FuzzRespond(f *testing.F) {
 	}
 	p := newProxy(f)
 	s := New(Config{Proxy: p.address})
+	require.NoError(f, s.SetMembers(peers.Roster{Self: member("127.0.0.1", "db"), Absent: []string{"a.example.com"}}))
 	f.Fuzz(func(t *testing.T, query []byte) {
 		response := s.respond(t.Context(), "udp", query)
 		for name := range p.asked.Range {
@@ -204,7 +215,11 @@ func FuzzRespond(f *testing.F) {
 		assert.LessOrEqual(t, len(response), 512)
 		assert.Equal(t, query[:2], response[:2])
 		for _, answer := range reply.Answers {
-			assert.Equal(t, &dnsmessage.AResource{A: [4]byte{127, 0, 0, 1}}, answer.Body)
+			if name, isName := answer.Body.(*dnsmessage.PTRResource); isName {
+				assert.Equal(t, "db.", name.PTR.String())
+			} else {
+				assert.Equal(t, &dnsmessage.AResource{A: [4]byte{127, 0, 0, 1}}, answer.Body)
+			}
 		}
 	})
 }

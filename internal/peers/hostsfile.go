@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// marker ends the lines that writeHosts owns. The evaluation providers read them too (_evaluations/shell.py).
+// marker ends the lines that WriteHosts owns. The evaluation providers read them too (_evaluations/shell.py).
 const marker = " # member of the group"
 
-// writeHosts replaces the entries of members, and keeps what the kubelet and the sandbox's commands have written. Each
+// WriteHosts replaces the entries of members, and keeps what the kubelet and the sandbox's commands have written. Each
 // name has its own line, because some resolvers ignore the end of a long one.
-func writeHosts(name string, entries []Entry) error {
+func WriteHosts(name string, roster Roster) error {
 	old, err := os.ReadFile(name)
 	if err != nil {
 		return err
@@ -23,7 +23,7 @@ func writeHosts(name string, entries []Entry) error {
 			next = fmt.Appendln(next, line)
 		}
 	}
-	for _, entry := range entries {
+	for _, entry := range roster.Entries() {
 		for _, host := range entry.Names {
 			next = fmt.Appendln(next, entry.Address, host+marker)
 		}

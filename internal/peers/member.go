@@ -22,7 +22,8 @@ const (
 
 // Member is the tool server's side of the protocol.
 type Member struct {
-	hostsFile string
+	// publish makes the names of a Roster resolve.
+	publish func(Roster) error
 	// A pong is sent from a second socket, so that it does not pass as a reply. It then proves the way back too.
 	in, out *net.UDPConn
 
@@ -33,19 +34,19 @@ type Member struct {
 }
 
 // Listen answers the probes of peers until ctx ends. All members must use the same port.
-func Listen(ctx context.Context, address *net.UDPAddr, hostsFile string) (*Member, error) {
+func Listen(ctx context.Context, address *net.UDPAddr, publish func(Roster) error) (*Member, error) {
 	in, inErr := net.ListenUDP("udp", address)
 	out, outErr := net.ListenUDP("udp", &net.UDPAddr{IP: address.IP})
 	if err := cmp.Or(inErr, outErr); err != nil {
 		return nil, fmt.Errorf("listening for the other members of the group: %w", err)
 	}
 	context.AfterFunc(ctx, func() { _ = errors.Join(in.Close(), out.Close()) })
-	m := &Member{hostsFile: hostsFile, in: in, out: out}
+	m := &Member{publish: publish, in: in, out: out}
 	go m.receive()
 	return m, nil
 }
 
-// receive ignores strangers, so a pong also shows that the peer's /etc/hosts has this member's address.
+// receive ignores strangers, so a pong also shows that the peer resolves this member's names.
 func (m *Member) receive() {
 	buffer := make([]byte, len(ping))
 	for {
@@ -99,7 +100,7 @@ func (m *Member) adopt(roster Roster) error {
 	if roster.SentAt.Before(m.sentAt) {
 		return errors.New("a later roster has arrived")
 	}
-	if err := writeHosts(m.hostsFile, append(roster.Peers, roster.Self)); err != nil {
+	if err := m.publish(roster); err != nil {
 		return err
 	}
 	m.sentAt = roster.SentAt

@@ -1,7 +1,7 @@
 // Package peers is the protocol by which the members of a group find each other. It imports nothing from Kubernetes,
 // because the tool server needs it.
 //
-// The server sends each member a Roster. Its tool server writes the names to /etc/hosts, and responds once every peer
+// The server sends each member a Roster. Its tool server makes the names resolve, and responds once every peer
 // has answered a probe. Only that shows that the NetworkPolicies of both pods are in force.
 package peers
 
@@ -14,6 +14,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
@@ -28,15 +29,20 @@ const (
 	sendTimeout = 10 * time.Second
 )
 
-// Roster has the members that one member reaches, as far as they have an address.
+// Roster has the members that one member reaches.
 type Roster struct {
 	// SentAt keeps a delayed request from undoing a later one.
 	SentAt time.Time `json:"sentAt"`
 	Self   Entry     `json:"self"`
 	Peers  []Entry   `json:"peers"`
+	// Absent has the names of the peers that have no address at the moment, and so are not among Peers.
+	Absent []string `json:"absent,omitempty"`
 }
 
-// Entry is a line of /etc/hosts.
+// Entries returns the peers, and then the member itself.
+func (r Roster) Entries() []Entry { return slices.Concat(r.Peers, []Entry{r.Self}) }
+
+// Entry is a member with an address. Its first name is its own, and the others are aliases.
 type Entry struct {
 	Address netip.Addr `json:"address"`
 	Names   []string   `json:"names"`
@@ -62,7 +68,7 @@ func Send(ctx context.Context, address string, roster Roster) error {
 	}
 	_ = response.Body.Close()
 	if response.StatusCode != http.StatusNoContent {
-		return fmt.Errorf("its tool server has not written their names to /etc/hosts (status %d)", response.StatusCode)
+		return fmt.Errorf("its tool server has not accepted their names (status %d)", response.StatusCode)
 	}
 	return nil
 }

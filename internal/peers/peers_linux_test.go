@@ -25,7 +25,8 @@ func startTwo(t *testing.T) (app, db testMember) {
 	start := func(ip string, names ...string) testMember {
 		hosts := filepath.Join(t.TempDir(), "hosts")
 		require.NoError(t, os.WriteFile(hosts, []byte("127.0.0.1 localhost"), 0o600))
-		member, err := Listen(t.Context(), &net.UDPAddr{IP: net.ParseIP(ip), Port: port}, hosts)
+		write := func(roster Roster) error { return WriteHosts(hosts, roster) }
+		member, err := Listen(t.Context(), &net.UDPAddr{IP: net.ParseIP(ip), Port: port}, write)
 		require.NoError(t, err)
 		if port == 0 {
 			port = member.in.LocalAddr().(*net.UDPAddr).Port

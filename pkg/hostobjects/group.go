@@ -88,6 +88,8 @@ func Roster(own *v1alpha1.GroupMembership, pods map[string]*corev1.Pod) (peers.R
 			roster.Self = entry
 		case entry.Address.IsValid() && entry.Names != nil:
 			roster.Peers = append(roster.Peers, entry)
+		default:
+			roster.Absent = append(roster.Absent, entry.Names...)
 		}
 	}
 	return roster, obstacle

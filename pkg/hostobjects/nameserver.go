@@ -55,6 +55,9 @@ func ResolveNames(pod *corev1.Pod, s *v1alpha1.Sandbox, services map[types.Names
 	if !s.Spec.HasTransparentNetwork() {
 		return
 	}
+	if s.Spec.Group != nil { // its peers resolve this name
+		pod.Spec.Hostname = s.Spec.Group.Member
+	}
 	pod.Spec.DNSPolicy = corev1.DNSNone
 	pod.Spec.DNSConfig = &corev1.PodDNSConfig{Nameservers: []string{nameserver.IP}}
 	if s.Spec.Class.RuntimeClassName == nil {

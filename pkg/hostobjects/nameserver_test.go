@@ -61,6 +61,25 @@ func TestTransparentNetwork_APodHasEitherTheNameServerOrTheVariables(t *testing.
 	}
 }
 
+func TestTransparentNetwork_AMembersHostNameIsItsName(t *testing.T) {
+	for transparent, want := range map[bool]string{true: "db", false: ""} {
+		pod := transparentPod(func(s *v1alpha1.Sandbox) {
+			s.Spec.Class.TransparentNetwork = transparent
+			s.Spec.Group = &v1alpha1.GroupMembership{Member: "db"}
+		})
+		assert.Equal(t, want, pod.Spec.Hostname)
+	}
+}
+
+func TestRoster_KeepsTheNamesOfAPeerWithoutAnAddress(t *testing.T) {
+	front := []v1alpha1.MemberNetwork{{Name: "front", Aliases: []string{"shop.example.com"}}}
+	own := &v1alpha1.GroupMembership{Member: "app"}
+	own.Members = []v1alpha1.GroupMember{{Name: "app", Networks: front}, {Name: "web", Networks: front}, {Name: "db"}}
+	roster, _ := Roster(own, nil)
+	assert.Empty(t, roster.Peers)
+	assert.Equal(t, []string{"web", "shop.example.com"}, roster.Absent)
+}
+
 func TestClusterDNSOf(t *testing.T) {
 	const ofPod = "search svc.svc.corp.example svc.corp.example corp.example ec2.internal\nnameserver 10.96.0.10\n"
 	assert.Equal(t, clusterDNS, ClusterDNSOf(ofPod))

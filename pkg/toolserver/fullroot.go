@@ -23,6 +23,8 @@ const (
 	nodeAddressesVariable = "SANDBOX_NODE_ADDRESSES"
 	// fullRootFile has the fullRoot of the running tool server, for Exec.
 	fullRootFile = "/dev/shm/.sandbox-full-root"
+	// nmapVariable makes nmap scan with ordinary sockets. As root it otherwise quits, because it gets no raw socket.
+	nmapVariable = "NMAP_UNPRIVILEGED"
 )
 
 // imageUsers are the users of this container.
@@ -42,6 +44,8 @@ type fullRoot struct {
 	Evaluations bool
 	// SystemBundle is the image's file of trusted certificates, if it gets those of the egress proxy.
 	SystemBundle string
+	// TransparentNetwork is true if the tool server is the name server.
+	TransparentNetwork bool
 
 	// removeUser is nil if the image has the default user.
 	removeUser func() error
@@ -64,6 +68,7 @@ func (o Options) prepareFullRoot() (*fullRoot, error) {
 		return nil, err
 	}
 	settings := &fullRoot{User: user, Home: chosenHome(), Evaluations: o.Evaluations, removeUser: removeUser}
+	settings.TransparentNetwork = o.NameServer != nil
 	if err := settings.chooseWorkdir(o.Workdir); err != nil {
 		return nil, err
 	}
@@ -77,6 +82,9 @@ func (o Options) prepareFullRoot() (*fullRoot, error) {
 	} else if usesConnections(env, prepared) {
 		writeAptSettings(aptSettingsOfImage, aptSettingsWithFullRoot(string(filesystem.ReadSettings(prepared)), env))
 		kept = connectionVariables(env, filepath.Dir(prepared))
+	}
+	if settings.TransparentNetwork {
+		kept = append(kept, nmapVariable)
 	}
 	if o.Sudo {
 		who := fmt.Sprint("#", user.UID) // with a number, # does not begin a comment

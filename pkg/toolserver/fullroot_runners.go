@@ -26,6 +26,9 @@ func (f *fullRoot) environment() process.Environment {
 	if f.SystemBundle != "" {
 		useSystemBundle(&env, f.SystemBundle)
 	}
+	if f.TransparentNetwork {
+		env.SetDefault(nmapVariable, "1")
+	}
 	if f.Evaluations && hasFewIDs() { // tar would fail on an archive from Windows or a large company
 		env.Set("TAR_OPTIONS", strings.TrimSpace("--no-same-owner "+env.Get("TAR_OPTIONS")))
 	}

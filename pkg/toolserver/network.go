@@ -26,8 +26,8 @@ const (
 // snapshot has brought from such a sandbox.
 type network struct {
 	// names is nil without a transparent network.
-	names              *nameserver.Server
-	fullRoot, hasProxy bool
+	names                             *nameserver.Server
+	fullRoot, hasProxy, hasSearchList bool
 	// connected is closed once the pod has its proxy's certificates.
 	connected chan struct{}
 }
@@ -36,6 +36,7 @@ func (o Options) newNetwork() *network {
 	n := &network{fullRoot: o.FullRoot, hasProxy: o.hasTransparentProxy(), connected: make(chan struct{})}
 	if o.NameServer != nil {
 		n.names = nameserver.New(*o.NameServer)
+		n.hasSearchList = len(o.NameServer.Forward) > 0
 	}
 	return n
 }

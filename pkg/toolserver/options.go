@@ -48,7 +48,7 @@ type Options struct {
 	TrustFolder string
 	// NameServer is nil unless the sandbox has a transparent network.
 	NameServer *nameserver.Config
-	// Group lets the API server write the names of a group's members to /etc/hosts. It needs ReuseKey.
+	// Group lets the API server send the names and addresses of a group's members. It needs ReuseKey.
 	Group bool
 	// ReuseKey verifies the API server's orders to a pod that serves several claims in turn, or is in a group.
 	ReuseKey string

@@ -139,7 +139,7 @@ func (o Options) serve(ctx context.Context, guard *poduse.Guard) error {
 		web.Handler = local.Refuse(web.Handler)
 	}
 	if guard != nil {
-		if web.Handler, err = o.withRoster(ctx, web.Handler); err != nil {
+		if web.Handler, err = o.withRoster(ctx, s.network, web.Handler); err != nil {
 			return err
 		}
 		guard.Protect(web)

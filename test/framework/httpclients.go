@@ -9,14 +9,15 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/hack/image"
 )
 
-// ClientsImage has many HTTP clients: Debian's, and conda-forge's Maven, Node and urllib3 below /opt.
+// ClientsImage has many network clients: Debian's, and conda-forge's Maven, Node and urllib3 below /opt.
 const ClientsImage = "sandbox.omnia/http-clients:dev"
 
 var clientsSystem = image.System{
 	Reference: ClientsImage,
 	Packages: []string{
-		"bind9-dnsutils", "ca-certificates", "chromium", "curl", "default-jdk-headless", "openssl", "php-cli",
-		"php-curl", "python3", "python3-aiohttp", "python3-requests", "python3-urllib3", "sudo", "wget",
+		"bind9-dnsutils", "ca-certificates", "chromium", "curl", "default-jdk-headless", "haproxy", "nginx", "nmap",
+		"openssl", "php-cli", "php-curl", "python3", "python3-aiohttp", "python3-requests", "python3-urllib3", "sudo",
+		"wget",
 	},
 }
 

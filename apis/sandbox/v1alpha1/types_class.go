@@ -152,7 +152,8 @@ type SandboxClassSpec struct {
 	// +k8s:maxLength=1024
 	WorkingDir string `json:"workingDir,omitempty"`
 	// hostname is the host name of all the class's pods, a DNS label. Defaults to each pod's name, which changes at a
-	// resume. Programs such as Chromium refuse files that they have locked under another name.
+	// resume. Programs such as Chromium refuse files that they have locked under another name. With transparentNetwork,
+	// a member of a group has its own name instead.
 	// +optional
 	// +k8s:optional
 	// +k8s:format=k8s-short-name

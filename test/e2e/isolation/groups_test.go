@@ -1,6 +1,7 @@
 package isolation
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -104,6 +105,38 @@ func TestGroup_AMember_ReachesItsPeersAndNothingElse(t *testing.T) {
 	visible += web.shell("cat /proc/1/cmdline /proc/self/environ")
 	p.attempted(!strings.Contains(visible, web.useID()), "it is not among %d bytes", len(visible))
 	p.controlled(strings.Contains(visible, "\x00--group\x00"), "these include the tool server's arguments")
+}
+
+func TestGroup_WithATransparentNetwork_OnlyPeersResolve(t *testing.T) {
+	t.Parallel()
+	w := newFullRootWorld(t, map[string]change{member: func(s *v1alpha1.SandboxClassSpec) {
+		asMember(s)
+		s.TransparentNetwork = true
+	}})
+	client, web, db := w.group("one")
+	_, otherWeb, _ := w.group("other")
+	ask := func(s *sandbox, nameOrAddress string) string {
+		network, err := framework.NetworkOf(s.pod, "sandbox-tools")
+		require.NoError(t, err)
+		resolver := &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return network.Dial(ctx, "udp", responder)
+		}}
+		lookUp := resolver.LookupHost
+		if net.ParseIP(nameOrAddress) != nil {
+			lookUp = resolver.LookupAddr
+		}
+		found, err := lookUp(t.Context(), nameOrAddress)
+		return fmt.Sprint(found, err)
+	}
+
+	p := prove(t, "groups: the name server of a member without network answers only for those on its networks")
+	p.refused("queries", "no such host", map[string]string{
+		"another network": ask(client, "db."), "its address": ask(client, db.pod.Status.PodIP),
+		"another group": ask(client, otherWeb.pod.Status.PodIP), "a public host": ask(client, tracker+"."),
+	})
+	p.attempted(ask(client, "web.") == "["+web.pod.Status.PodIP+"] <nil>", "web is only that of its own group")
+	p.controlled(ask(web, "db.") == "["+db.pod.Status.PodIP+"] <nil>", "web resolves db")
+	p.controlled(ask(web, db.pod.Status.PodIP) == "[db.] <nil>", "and its address")
 }
 
 func TestGroup_NobodyJoinsLater(t *testing.T) {

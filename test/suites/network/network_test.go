@@ -51,6 +51,7 @@ func TestNetwork(t *testing.T) {
 		"an existing class":       passes(wildcard, "test_clients.VariablesTest"),
 		"snapshots and builds":    keepsOneAuthority,
 		"pools and reused pods":   passes(transparent+wildcard+"--reuse --pool 1", "test_names.ReuseTest"),
+		"a group":                 passes(transparent+internet+"--groups --snapshots", "test_members"),
 		"a Service":               reachesAService,
 		"MCP":                     tellsOverMCP,
 	})

@@ -58,7 +58,8 @@ type SandboxClassSpecApplyConfiguration struct {
 	// workspace, the first scratch volume, /tmp.
 	WorkingDir *string `json:"workingDir,omitempty"`
 	// hostname is the host name of all the class's pods, a DNS label. Defaults to each pod's name, which changes at a
-	// resume. Programs such as Chromium refuse files that they have locked under another name.
+	// resume. Programs such as Chromium refuse files that they have locked under another name. With transparentNetwork,
+	// a member of a group has its own name instead.
 	Hostname *string `json:"hostname,omitempty"`
 	// ports are the ports that the sandbox serves (1 to 8). A ToolRegistry handler refers to them by name. They are immutable.
 	Ports []ClassPortApplyConfiguration `json:"ports,omitempty"`
