@@ -13,6 +13,7 @@ from inspect_ai.solver import solver
 from inspect_ai.util import ComposeConfig, ComposeService, SandboxEnvironmentSpec
 from omnia_sandboxes._evaluations.compose_file import substitute
 from omnia_sandboxes._evaluations.container import Container, Health, Recipe
+from omnia_sandboxes._evaluations.harness import members_of
 from omnia_sandboxes.inspect_ai import Healthcheck, OmniaConfig
 from omnia_sandboxes.inspect_ai._task import container_of
 
@@ -198,6 +199,19 @@ def test_a_refusal_names_its_cause(text: str, named: str) -> None:
 )
 def test_a_key_that_is_not_honoured_is_a_named_difference(keys: str, names: list[str]) -> None:
     assert [each.name for each in resolve(service(keys)).differences] == names
+
+
+@pytest.mark.parametrize(
+    ("hostname", "applies"),
+    [
+        *((name, True) for name in ("broker-1", "default", "1a", "a" * 63)),
+        *((name, False) for name in ("db", "pg", "a.example.com", "Mq", "a_b", "a--2", "1", "localhost", "a" * 64)),
+    ],
+)
+def test_a_hostname_names_its_member_or_is_a_difference(hostname: str, applies: bool) -> None:
+    main = resolve(service(f"hostname: '{hostname}'", "  db: {image: app, hostname: pg}"))
+    assert next(iter(members_of([main, *main.others]))) == (hostname if applies else "default")
+    assert ("hostname" in [each.name for each in main.differences]) != applies
 
 
 def test_a_compose_config_is_read_like_a_file() -> None:

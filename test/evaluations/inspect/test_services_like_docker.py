@@ -2,6 +2,8 @@
 
 import asyncio
 import os
+import re
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -71,6 +73,23 @@ async def test_a_service_is_restarted_until_a_built_one_listens():
     client = "restart: on-failure, command: 'wget -Y off -O /tmp/got http://files/group'"
     async with started(compose(client, "build: ., container_name: files")) as default:
         assert (await default.exec(["grep", "staff", "/tmp/got"])).success
+
+
+@pytest.mark.anyio
+async def test_a_service_is_reached_by_the_hostname_that_it_announces_once_the_warning_is_followed(caplog):
+    kubectl("patch", "sbc", "my-agent-shell", "--type=merge", "--patch", "spec: {transparentNetwork: false}")
+    broker = "command: sh -c 'hostname >/tmp/name; httpd -f -h /tmp', healthcheck: {test: 'nc -z localhost 80'}"
+    config = compose("", f"hostname: broker-1, {broker}")
+    async with started(config) as default:
+        assert (await default.exec(["wget", "-qO-", "http://broker-1/name"])).stdout == "sandbox\n"
+    assert "service-names (warning)" in caplog.text
+    subprocess.run(re.search("kubectl sandbox allow -n .*", caplog.text)[0].split(), check=True)
+
+    caplog.clear()
+    async with started(config) as default:
+        result = await default.exec(["sh", "-c", "hostname; wget -qO- http://$(wget -qO- http://other/name)/name"])
+        assert result.stdout.split() == ["default", "broker-1"]
+    assert not re.search("service-names|hostname", caplog.text)
 
 
 @pytest.mark.anyio

@@ -19,6 +19,7 @@ from .registry import Registries, Unreadable
 Plan = Mapping[str, Any]
 _PROXY = Difference("proxy", "only HTTP and TLS reach the internet, through a proxy")
 _VARIABLES = Difference("proxy-variables", "programs that ignore the proxy variables cannot reach the allowed hosts")
+_HOSTS_FILE = Difference("service-names", "services find each other neither by DNS nor by what hostname prints")
 _NAME_SERVER = Difference("name-server", "port 53 of 127.0.0.11 is taken, so no server can bind it on all addresses")
 
 
@@ -77,6 +78,9 @@ class Checker:
             await self._answers.get(("hosts", hosts), partial(self._run.plan, {"hosts": _settings.host_list(hosts)}))
         docker_defaults = not asked.native and (in_group or self.policy.strict or plan.get("evaluations", False))
         found = [] if asked.native else [*asked.differences, *_of_class(asked, plan)]
+        if in_group and not plan.get("transparentNetwork"):
+            found.append(_HOSTS_FILE)
+            asked = replace(asked, hostname=None)
         is_accepted = "no-configuration" in self.policy.accepted
         if asked.default_image and (is_accepted or docker_defaults and not self.policy.strict):
             asked = replace(asked, image=asked.default_image)

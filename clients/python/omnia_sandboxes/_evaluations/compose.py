@@ -90,7 +90,7 @@ _ARCHITECTURES = {
 }
 _BUILD_KEYS = {"context", "dockerfile", "args", "target", "tags", "labels", "cache_from", "cache_to", "pull"}
 _HOST_GATEWAY = "host-gateway"
-_BY_NAME = Difference("services", "services find each other in /etc/hosts, and not by DNS, ping or a common subnet")
+_NO_SUBNET = Difference("services", "services share no subnet, and lack ping and names such as SERVICE.NETWORK")
 
 
 def read(file: File, main: str = "default") -> Container:
@@ -115,7 +115,7 @@ def read(file: File, main: str = "default") -> Container:
     if refusals:
         raise ValueError("; ".join(refusals))
     first = containers.pop(main)
-    return replace(first, others=tuple(containers.values()), differences=(*first.differences, _BY_NAME))
+    return replace(first, others=tuple(containers.values()), differences=(*first.differences, _NO_SUBNET))
 
 
 def _container(file: File, name: str) -> Container:
@@ -132,6 +132,11 @@ def _container(file: File, name: str) -> Container:
     hosts = _hosts(service, links.loopback_names(file, name))
     volumes = volumes_of(file, name)
     copies = [Difference("copied-mount", f"root can change the copy at {v.target}") for v in volumes if v.source]
+    differences = [*_differences(service, memory, hosts), *copies]
+    hostname = links.member_hostname(file, name)
+    if not hostname and (ignored := service.get("hostname")):
+        detail = f"{ignored} leads to the sandbox, but the command hostname prints another name"
+        differences.append(Difference("hostname", detail))
     return Container(
         name=name,
         image=service.get("image") or None,
@@ -153,7 +158,8 @@ def _container(file: File, name: str) -> Container:
         hosts=tuple((host, address) for host, address in hosts if address != _HOST_GATEWAY),
         ulimits=tuple(_ulimit(*item) for item in sorted(nested(service, "ulimits").items())),
         volumes=volumes,
-        differences=(*_differences(service, memory, hosts), *copies),
+        hostname=hostname,
+        differences=tuple(differences),
     )
 
 
@@ -174,8 +180,6 @@ def _differences(service: Mapping[str, Any], memory: str | None, hosts: Pairs) -
         yield Difference("cpuset", "the sandbox may run on any of its node's CPUs")
     if (swap := service.get("memswap_limit")) == "-1" or _quantity("memswap_limit", swap) not in (None, memory):
         yield Difference("memswap_limit", "the sandbox has no swap")
-    if name := service.get("hostname"):
-        yield Difference("hostname", f"{name} leads to the sandbox, but the command hostname prints another name")
     for host, address in hosts:
         if address == _HOST_GATEWAY:
             yield Difference("host-gateway", f"{host} does not lead to this machine")

@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 import graphlib
+import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
 from .compose_file import File, as_list, as_mapping, is_true
 from .container import CONDITIONS, STARTED, Pairs, Words
+
+# The names that a member may have, except those with two hyphens in a row, which the providers generate.
+_MEMBER_NAME = re.compile(r"(?!\d+$|localhost$|.{64})[a-z0-9]+(-[a-z0-9]+)*")
 
 
 def _entries(key: str, value: object) -> dict[str, dict[str, Any]]:
@@ -51,6 +55,15 @@ def networks(file: File, name: str) -> tuple[tuple[str, Words], ...]:
         names = {*everywhere, *_aliases(attachment)} - {"localhost"}
         found.append((str(file.networks.get(network, {}).get("name") or network), tuple(sorted(names))))
     return tuple(found)
+
+
+def member_hostname(file: File, name: str) -> str | None:
+    """Returns the hostname of a service if that can be its name in a group, which is also its sandbox's host name."""
+    hostname = str(file.services[name].get("hostname") or "")
+    others = {other: service for other, service in file.services.items() if other != name}
+    is_taken = any(hostname in (other, service.get("hostname")) for other, service in others.items())
+    is_usable = others and not is_taken and _MEMBER_NAME.fullmatch(hostname)
+    return hostname if is_usable else None
 
 
 def loopback_names(file: File, name: str) -> Words:

@@ -119,10 +119,12 @@ class Container:
     hosts: Pairs = ()
     ulimits: tuple[Ulimit, ...] = ()
     volumes: tuple[Volume, ...] = ()
-    # The next three are for a task with several services. Its main service has all the others.
+    # The next four are for a task with several services. Its main service has all the others.
     others: tuple[Container, ...] = ()
     # Pairs of a network and the container's names on it.
     networks: tuple[tuple[str, Words], ...] = ()
+    # The name of its member, which is also its host name. Without it, the member is named after the service.
+    hostname: str | None = None
     # Pairs of a service and one of CONDITIONS.
     depends_on: Pairs = ()
     differences: tuple[Difference, ...] = ()

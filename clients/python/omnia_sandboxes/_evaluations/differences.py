@@ -46,6 +46,7 @@ KINDS = {
     "shared-localhost": Kind(True, "Accept this if the services call each other by name."),
     "unchecked": Kind(True, "Check that the class exists, and upgrade the server, the gateway and the plugin."),
     "proxy-variables": Kind(True, "Give the class a transparent network.", stops=False),
+    "service-names": Kind(True, "Give the class a transparent network.", stops=False),
     "proxy": Kind(False),
     "name-server": Kind(False),
     "size": Kind(False, "Name a size in the task."),

@@ -110,7 +110,7 @@ def members_of(services: Sequence[Container]) -> Members:
         name = "-".join(re.findall("[a-z0-9]+", service.name.lower()[:50]))
         if name != service.name:  # No unchanged name has two hyphens in a row.
             name = f"{name or 'service'}--{number}"
-        members[name] = {"networks": dict(service.networks)}
+        members[service.hostname or name] = {"networks": dict(service.networks)}
     return members
 
 

@@ -79,15 +79,20 @@ class CheckedRun(harness.Run):
         names = {each.name for differences in by_task.values() for each in differences}
         self._printed |= names
         lines = self.checker.policy.describe(by_task)
+        if names & {"proxy-variables", "service-names"}:
+            namespace = await _namespace()
+            lines.append("This gives new sandboxes a transparent network:")
+            lines.append(f"  kubectl sandbox allow -n {namespace} --runtime {self.runtime} --transparent-network")
         if names & {"network", "proxy", "proxy-variables"}:
-            client = await harness.client()
-            namespace = client._namespace or _gateway.default_namespace(client._token)
-            if "proxy-variables" in names:
-                lines.append("This gives new sandboxes a transparent network:")
-                lines.append(f"  kubectl sandbox allow -n {namespace} --runtime {self.runtime} --transparent-network")
+            namespace = await _namespace()
             lines.append("Once any host is allowed, this shows the refused ones during a run:")
             lines.append(f"  kubectl logs -n {namespace} -l sandbox.omnia/egress-proxy --tail=-1 | grep NotAllowed")
         return lines
+
+
+async def _namespace() -> str:
+    client = await harness.client()
+    return client._namespace or _gateway.default_namespace(client._token)
 
 
 def _section(heading: str, lines: Sequence[str]) -> str:
