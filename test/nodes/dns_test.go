@@ -132,6 +132,33 @@ func TestDNS_ATransparentNetwork_ForwardsOnlyForAClassWithDNS(t *testing.T) {
 	assert.Contains(t, newWorld(t, transparent).acquire(second, "s").run(lookup), "NXDOMAIN")
 }
 
+func TestDNS_AMembersAlias_IsFoundBeforeAServiceOfTheSearchList(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, withDNS, func(class *framework.ClassWrapper, _ *framework.ToolRegistryWrapper) {
+		class.With(func(spec *v1alpha1.SandboxClassSpec) {
+			spec.TransparentNetwork = true
+			spec.FullRoot = true
+			spec.GatewayOnly = true
+			spec.AllowedSettings = &v1alpha1.AllowedSettings{Groups: true}
+		})
+	})
+	w.kubectl("label", "--overwrite", "namespace", w.namespace, v1alpha1.LabelFullRoot+"="+v1alpha1.FullRootAllowed,
+		"pod-security.kubernetes.io/enforce=baseline")
+	w.kubectl("create", "service", "clusterip", "db", "--tcp=5432")
+	request := framework.MakeAcquire(runtimeName, "s", second+"/app").Spec
+	request.Settings = &v1alpha1.SandboxSettings{Group: &v1alpha1.SandboxGroup{Members: []v1alpha1.GroupMember{
+		{Name: "app", Networks: []v1alpha1.MemberNetwork{{Name: "back", Aliases: []string{"db"}}}},
+	}}}
+	acquired, err := w.sandboxes.Acquire(t.Context(), request)
+	require.NoError(t, err)
+	s := &sandbox{Sandbox: acquired, world: w}
+
+	service := w.kubectl("get", "service", "db", "--output=jsonpath={.spec.clusterIP}")
+	w.awaitOutput(s.pod(), "nslookup db."+w.namespace+".svc.cluster.local || true", service)
+	s.run("httpd -p 8081 >/dev/null 2>&1")
+	w.reaches(s.pod(), "db:8081")
+}
+
 func TestDNS_WrongPeer_TheClaimAndDoctorNameTheFlag(t *testing.T) {
 	t.Cleanup(setDNSPeer(t, "kube-system/k8s-app=other-dns"))
 	newWorld(t, withDNS).acquire(second, "s").cannotResolve()

@@ -90,13 +90,3 @@ class MembersTest(unittest.TestCase):
         apart = {**shared, "networks": ["other"]}
         app, one, two, _ = self.create({"app": {}, "one": shared, "two": shared, "apart": apart})
         self.assertCountEqual(output_of(app, f"dig +short {DOWN} apart").split(), [address_of(one), address_of(two)])
-
-    def test_with_the_clusters_search_list_a_member_is_still_found_first(self):
-        patch = ("patch", "sbc", "my-agent-shell", "--type=merge", "--patch")
-        kubectl(*patch, "spec: {egress: {dns: true}}")
-        self.addCleanup(kubectl, *patch, "spec: {egress: null}")
-        kubectl("create", "service", "clusterip", "db", "--tcp=5432")
-        app, db = self.create({"app": {}, "db": {}})
-        self.assertIn("search ", app.files.read("/etc/resolv.conf"))
-        for command in ("getent ahostsv4 db", "dig +short db"):
-            self.assertEqual(output_of(app, command).split()[0], address_of(db))
