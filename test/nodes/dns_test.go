@@ -139,6 +139,8 @@ func TestDNS_AMembersAlias_IsFoundBeforeAServiceOfTheSearchList(t *testing.T) {
 			spec.TransparentNetwork = true
 			spec.FullRoot = true
 			spec.GatewayOnly = true
+			spec.Readiness = nil
+			spec.Filesystem = nil
 			spec.AllowedSettings = &v1alpha1.AllowedSettings{Groups: true}
 		})
 	})
