@@ -90,3 +90,12 @@ class MembersTest(unittest.TestCase):
         apart = {**shared, "networks": ["other"]}
         app, one, two, _ = self.create({"app": {}, "one": shared, "two": shared, "apart": apart})
         self.assertCountEqual(output_of(app, f"dig +short {DOWN} apart").split(), [address_of(one), address_of(two)])
+
+    def test_nmap_also_works_under_sudo(self):
+        patch = ("patch", "sbc", "my-agent-shell", "--type=merge", "--patch")
+        kubectl(*patch, "spec: {user: {name: agent, sudo: true}}")
+        self.addCleanup(kubectl, *patch, "spec: {user: null}")
+        client, web = self.create({"client": {}, "web": {}})
+        self.assertEqual(output_of(client, "id -un"), "agent")
+        self.assertIn("80/tcp closed", output_of(client, "sudo nmap -p 80 web"))
+        self.assertIn("QUITTING", web.commands.run("sudo env -u NMAP_UNPRIVILEGED nmap -p 80 client").stderr)
