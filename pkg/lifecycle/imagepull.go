@@ -20,10 +20,11 @@ const pullGrace = 45 * time.Second
 // The kubelet has one reason for every failed pull, so only the words of the container runtime and the registry tell
 // whether waiting can help. Each phrase has a space, so no image's name contains it.
 var (
+	pullMismatches = []string{"no match for platform", "no image found in"}
 	// Registries also deny access to a repository that does not exist.
-	pullRefusals = []string{
-		"no match for platform", "no image found in", "pull access denied",
-		"access to the resource is denied", "no basic auth credentials", "401 unauthorized", "403 forbidden",
+	pullDenials = []string{
+		"pull access denied", "access to the resource is denied", "no basic auth credentials", "401 unauthorized",
+		"403 forbidden",
 	}
 	// These are usually a mistake in the name, but may pass. A mirror answers 404 while its upstream is down, and
 	// containerd reports that answer instead of the upstream's failure.
@@ -56,7 +57,7 @@ func FollowFor(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) Verdict {
 	case verdict.Message == notReadyYet(s.Status.PodName): // a pod's status does not show a pull that is under way
 		verdict.Message += ": its node may still be pulling " + image
 	case verdict.Reason != v1alpha1.ReasonImagePullBackOff, claim.Status.Replaces != "":
-	case classifyPull(image, verdict.Message) == pullRefused, imageMissing(s).Reason == v1alpha1.ReasonImageNotFound:
+	case classifyPullOf(s, verdict.Message) == pullRefused, imageMissing(s).Reason == v1alpha1.ReasonImageNotFound:
 		return failed(v1alpha1.ReasonImageNotFound, verdict.Message)
 	}
 	return verdict
@@ -65,7 +66,7 @@ func FollowFor(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) Verdict {
 // notePull keeps the condition ImageMissing, whose age tells a mistake from a short outage.
 func notePull(s *v1alpha1.Sandbox, assessed Assessment, now time.Time) {
 	failsToPull := assessed.Reason == v1alpha1.ReasonImagePullBackOff
-	if !failsToPull || classifyPull(s.Spec.Class.Image, assessed.Message) != pullMissed {
+	if !failsToPull || classifyPullOf(s, assessed.Message) != pullMissed {
 		apimeta.RemoveStatusCondition(&s.Status.Conditions, v1alpha1.ConditionImageMissing)
 		return
 	}
@@ -75,7 +76,7 @@ func notePull(s *v1alpha1.Sandbox, assessed Assessment, now time.Time) {
 	}
 	apimeta.SetStatusCondition(&s.Status.Conditions, metav1.Condition{
 		Type: v1alpha1.ConditionImageMissing, Status: metav1.ConditionTrue, Reason: reason,
-		Message:            "the node does not find the image, or does not find or trust its registry",
+		Message:            "the node does not find or may not pull the image, or does not find or trust its registry",
 		ObservedGeneration: s.Generation, LastTransitionTime: metav1.Time{Time: now},
 	})
 }
@@ -106,6 +107,17 @@ const (
 	pullRefused
 )
 
+// classifyPullOf lets the kubelet repeat a denied pull if the class has pull secrets. A node may read them only once
+// the API server's authorizer has seen its pod, and until then the kubelet pulls without them.
+func classifyPullOf(s *v1alpha1.Sandbox, message string) pullFailure {
+	failure := classifyPull(s.Spec.Class.Image, message)
+	mayLackSecrets := len(s.Spec.Class.ImagePullSecrets) > 0 && mentions(message, pullDenials...)
+	if failure == pullRefused && mayLackSecrets {
+		return pullMissed
+	}
+	return failure
+}
+
 // classifyPull returns what the kubelet's message says about this image. The message can also be about the image of
 // the tools.
 func classifyPull(image, message string) pullFailure {
@@ -117,7 +129,7 @@ func classifyPull(image, message string) pullFailure {
 	case PullIsRateLimited(message), mentions(message, pullOutages...):
 	case unresolved, mentions(message, pullMisses...):
 		return pullMissed
-	case mentions(message, pullRefusals...):
+	case mentions(message, pullMismatches...), mentions(message, pullDenials...):
 		return pullRefused
 	}
 	return pullDelayed

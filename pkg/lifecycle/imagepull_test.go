@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -68,6 +69,20 @@ func TestFollowFor_Fails_OnlyIfWaitingCannotHelp(t *testing.T) {
 			assert.Equal(t, after >= failsAfter, verdict.Phase == v1alpha1.PhaseFailed, "%s: %s", after, message)
 			assert.Contains(t, verdict.Message, strings.ReplaceAll(message, "IMAGE", requestedImage))
 		}
+	}
+}
+
+func TestFollowFor_WithPullSecrets_OnlyADenialGetsTheGrace(t *testing.T) {
+	for message, first := range map[string]v1alpha1.Phase{
+		notResolved + "pull access denied: authorization failed: no basic auth credentials": v1alpha1.PhasePending,
+		`failed to pull and unpack image "IMAGE": no match for platform in manifest`:        v1alpha1.PhaseFailed,
+	} {
+		claim, s := pulling("")
+		s.Spec.Class.ImagePullSecrets = []corev1.LocalObjectReference{{Name: "registry"}}
+		failsToPull(s, message, 0)
+		assert.Equal(t, first, FollowFor(claim, s).Phase, message)
+		failsToPull(s, message, pullGrace)
+		assert.Equal(t, v1alpha1.ReasonImageNotFound, FollowFor(claim, s).Reason, message)
 	}
 }
 

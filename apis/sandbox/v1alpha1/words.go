@@ -97,7 +97,8 @@ const (
 	// reason has the same name.
 	ConditionResumeFailed = "ResumeFailed"
 	// ConditionImageMissing is true on a Sandbox while its node does not find the image, or does not find or trust its
-	// registry. After 45 seconds its reason changes from ImagePullBackOff to ImageNotFound.
+	// registry, or is denied access although the class has imagePullSecrets. After 45 seconds its reason changes from
+	// ImagePullBackOff to ImageNotFound.
 	ConditionImageMissing = "ImageMissing"
 	// ConditionReuseUnavailable is true on a Sandbox, and on its pool, if the class has reuse but the cluster does not
 	// allow it. Each claim then gets a new pod.
