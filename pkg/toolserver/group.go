@@ -28,9 +28,12 @@ func (o Options) withRoster(ctx context.Context, network *network, next http.Han
 // list it is not, because a resolver would find a Service before a member of the same name.
 func (n *network) publishMembers(roster peers.Roster) error {
 	if n.names != nil {
-		if err := n.names.SetMembers(roster); err != nil || !n.hasSearchList {
+		if err := n.names.SetMembers(roster); err != nil {
 			return err
 		}
 	}
-	return peers.WriteHosts("/etc/hosts", roster)
+	if n.names == nil || n.hasSearchList {
+		return peers.WriteHosts("/etc/hosts", roster)
+	}
+	return nil
 }

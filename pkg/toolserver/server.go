@@ -139,7 +139,8 @@ func (o Options) serve(ctx context.Context, guard *poduse.Guard) error {
 		web.Handler = local.Refuse(web.Handler)
 	}
 	if guard != nil {
-		if web.Handler, err = o.withRoster(ctx, s.network, web.Handler); err != nil {
+		web.Handler, err = o.withRoster(ctx, s.network, web.Handler)
+		if err != nil {
 			return err
 		}
 		guard.Protect(web)

@@ -144,8 +144,7 @@ func TestDNS_AMembersAlias_IsFoundBeforeAServiceOfTheSearchList(t *testing.T) {
 			spec.AllowedSettings = &v1alpha1.AllowedSettings{Groups: true}
 		})
 	})
-	w.kubectl("label", "--overwrite", "namespace", w.namespace, v1alpha1.LabelFullRoot+"="+v1alpha1.FullRootAllowed,
-		"pod-security.kubernetes.io/enforce=baseline")
+	w.allowFullRoot()
 	w.kubectl("create", "service", "clusterip", "db", "--tcp=5432")
 	request := framework.MakeAcquire(runtimeName, "s", second+"/app").Spec
 	request.Settings = &v1alpha1.SandboxSettings{Group: &v1alpha1.SandboxGroup{Members: []v1alpha1.GroupMember{

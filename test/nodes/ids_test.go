@@ -35,8 +35,7 @@ func TestIDsPerPod_LetsRootChangeAndUnpackFilesOfHighOwners(t *testing.T) {
 			spec.Filesystem = nil
 		})
 	})
-	w.kubectl("label", "--overwrite", "namespace", w.namespace, v1alpha1.LabelFullRoot+"="+v1alpha1.FullRootAllowed,
-		"pod-security.kubernetes.io/enforce=baseline")
+	w.allowFullRoot()
 
 	const script = `chmod 600 /data; tar -c /data | tar -x -C /tmp; stat -c "%a %u ($TAR_OPTIONS)" /tmp/data`
 	assert.Contains(t, w.acquire(first, "few").mustCall(script), "644 65534 (--no-same-owner)")

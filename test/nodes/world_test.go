@@ -62,6 +62,12 @@ func (w *world) kubectl(args ...string) string {
 	return kubectl(w.t, append([]string{"--namespace", w.namespace}, args...)...)
 }
 
+func (w *world) allowFullRoot() {
+	w.t.Helper()
+	w.kubectl("label", "--overwrite", "namespace", w.namespace, v1alpha1.LabelFullRoot+"="+v1alpha1.FullRootAllowed,
+		"pod-security.kubernetes.io/enforce=baseline")
+}
+
 // kubectl also works in a cleanup, when the test's context has ended.
 func kubectl(t *testing.T, args ...string) string {
 	t.Helper()

@@ -1,7 +1,6 @@
 package isolation
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -118,9 +117,7 @@ func TestGroup_WithATransparentNetwork_OnlyPeersResolve(t *testing.T) {
 	ask := func(s *sandbox, nameOrAddress string) string {
 		network, err := framework.NetworkOf(s.pod, "sandbox-tools")
 		require.NoError(t, err)
-		resolver := &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return network.Dial(ctx, "udp", responder)
-		}}
+		resolver := resolverOf(network.Dial, "udp")
 		lookUp := resolver.LookupHost
 		if net.ParseIP(nameOrAddress) != nil {
 			lookUp = resolver.LookupAddr

@@ -79,15 +79,16 @@ func (s *transparent) queries(mark string) int {
 	return len(slices.DeleteFunc(slices.Clone(s.asked), func(name string) bool { return !strings.Contains(name, mark) }))
 }
 
-func (s *transparent) resolver(network, server string) *net.Resolver {
+// resolverOf asks the name server of the sandbox in which dial connects.
+func resolverOf(dial func(context.Context, string, string) (net.Conn, error), network string) *net.Resolver {
 	return &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return s.Dial(ctx, network, server)
+		return dial(ctx, network, responder)
 	}}
 }
 
 // resolve returns the addresses that the sandbox's own name server gives, or the error.
 func (s *transparent) resolve(network, name string) string {
-	addresses, err := s.resolver(network, responder).LookupHost(s.t.Context(), name+".")
+	addresses, err := resolverOf(s.Dial, network).LookupHost(s.t.Context(), name+".")
 	if err != nil {
 		return err.Error()
 	}
@@ -122,7 +123,7 @@ func TestTransparent_DNSIsNoWayOut(t *testing.T) {
 	} {
 		ofResponder[name] = s.resolve("udp", name)
 		ofResponder[name+" over TCP"] = s.resolve("tcp", name)
-		_, err := s.resolver("udp", responder).LookupTXT(t.Context(), name+".")
+		_, err := resolverOf(s.Dial, "udp").LookupTXT(t.Context(), name+".")
 		ofResponder[name+" as TXT"] = fmt.Sprint(err)
 		ofProxy[name] = lookUp(name)
 		ofProxy[name+" as a URL"] = askOnce(s.toProxy(t), rawGet("/", name))

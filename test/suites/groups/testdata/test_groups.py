@@ -7,17 +7,11 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from omnia_sandboxes import Ended, Forbidden, ImageNotFound, Lost, Sandbox, SandboxError
-from support import DEBIAN, MISSING, NAMESPACE, RUNTIME, kubectl, output_of
+from support import DEBIAN, MISSING, NAMESPACE, RUNTIME, kubectl, output_of, serve
 
 TRACKER = "tracker.example.com"
 PAIR = {"app": {}, "db": {}}
 MEMBERS = "--selector=sandbox.omnia/group"
-
-
-def serve(sandbox, text):
-    sandbox.files.write("/srv/index.html", text)
-    sandbox.commands.run("python3 -m http.server 80 --directory /srv", background=True)
-    output_of(sandbox, "until curl -s localhost; do sleep 0.1; done")
 
 
 def eventually(is_true):

@@ -3,7 +3,7 @@
 import unittest
 
 from omnia_sandboxes import Sandbox
-from support import RUNTIME, kubectl, output_of
+from support import RUNTIME, kubectl, output_of, serve
 from support_network import DOWN, PLAIN, SITE
 
 # Both are written for Docker, and look the name up while they run.
@@ -19,12 +19,6 @@ listen web
     server web web:80 resolvers docker init-addr none
 """
 NODE = """/opt/node22/bin/node -e 'require("dns").resolve4("web", (error, found) => console.log(found.join()))'"""
-
-
-def serve(sandbox, text):
-    sandbox.files.write("/srv/index.html", text)
-    sandbox.commands.run("python3 -m http.server 80 --directory /srv", background=True)
-    output_of(sandbox, "until curl -s localhost; do sleep 0.1; done")
 
 
 def address_of(sandbox):

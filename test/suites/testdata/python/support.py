@@ -22,6 +22,13 @@ def output_of(sandbox: Sandbox, command: str, **options: Any) -> str:
     return result.stdout.strip()
 
 
+def serve(sandbox: Sandbox, text: str) -> None:
+    """Returns once the sandbox answers with this text at port 80."""
+    sandbox.files.write("/srv/index.html", text)
+    sandbox.commands.run("python3 -m http.server 80 --directory /srv", background=True)
+    output_of(sandbox, "until curl -s localhost; do sleep 0.1; done")
+
+
 def kubectl(*arguments: str) -> str:
     return subprocess.check_output(["kubectl", "--namespace", NAMESPACE, *arguments], text=True).strip()
 
