@@ -188,7 +188,7 @@ test-isolation: test-cluster ## Attack sandboxes in real pods from within, and p
 test-coding-agent: ## Work in a Debian sandbox through the gateway, with other people's clients
 test-full-root: ## Install Debian's packages as full root, and choose a sandbox's image, size and network
 test-hosts: ## Give sandboxes lists of hosts, and replace them during downloads and restarts of the proxy
-test-network: ## Run other people's HTTP clients in sandboxes with a transparent network
+test-network: ## Run other people's network clients in sandboxes with a transparent network
 test-groups: ## Create groups of real sandboxes, and replace their members' pods
 test-snapshots: ## Take snapshots of real sandboxes, restore them, and fork a running PostgreSQL
 test-templates: ## Build Dockerfiles in real sandboxes, also while the server and the gateway are killed

@@ -44,6 +44,12 @@ type ConnectionAccess struct {
 	TLS               TLSMode
 	Requests          []RequestRule
 	ClientCredentials ClientCredentials
+	TCP               []TCPEndpoint
+}
+
+type TCPEndpoint struct {
+	Host string
+	Port int32
 }
 
 type TLSMode string

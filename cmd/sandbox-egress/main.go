@@ -3,6 +3,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"flag"
 	"fmt"
 	"log/slog"
@@ -24,6 +25,9 @@ func main() {
 	flag.StringVar(&o.Credentials, "credentials", "", "folder with a file SECRET/KEY for each credential")
 	flag.Func("allowed-cidr", "addresses that may be dialled although they are not public; may be repeated", rules.AppendRange(&o.Ranges.Allowed))
 	flag.Func("denied-cidr", "public addresses that may not be dialled; may be repeated", rules.AppendRange(&o.Ranges.Denied))
+	flag.Func("allowed-tcp-cidr", "the same as allowed-cidr, for plain TCP", rules.AppendRange(&o.Ranges.AllowedTCP))
+	flag.Func("listeners", "further ports, and the host and port that each stands for, as JSON",
+		func(text string) error { return json.Unmarshal([]byte(text), &o.Listeners) })
 	showVersion := flag.Bool("version", false, "print the version")
 	flag.Parse()
 	if *showVersion {

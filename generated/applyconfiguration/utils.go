@@ -247,6 +247,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.StopApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("Suspension"):
 		return &sandboxv1alpha1.SuspensionApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("TCPEndpoint"):
+		return &sandboxv1alpha1.TCPEndpointApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("TemplateOrigin"):
 		return &sandboxv1alpha1.TemplateOriginApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ToolServer"):

@@ -204,6 +204,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.SovereigntyPolicySpec{}.OpenAPIModelName():            schema_omnia_sandboxes_apis_sandbox_v1alpha1_SovereigntyPolicySpec(ref),
 		v1alpha1.Stop{}.OpenAPIModelName():                             schema_omnia_sandboxes_apis_sandbox_v1alpha1_Stop(ref),
 		v1alpha1.Suspension{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_Suspension(ref),
+		v1alpha1.TCPEndpoint{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_TCPEndpoint(ref),
 		v1alpha1.TemplateOrigin{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_TemplateOrigin(ref),
 		v1alpha1.ToolServer{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_ToolServer(ref),
 		v1alpha1.TrustTier{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_TrustTier(ref),
@@ -1721,7 +1722,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundConnection(ref common.Ref
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` matches every name below it. The field is required unless allPublicHosts is set.",
+							Description: "hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` matches every name below it. The field is required unless allPublicHosts or tcp is set.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -1786,12 +1787,30 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundConnection(ref common.Ref
 							Format:      "",
 						},
 					},
+					"tcp": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "tcp is an alternative to hosts that allows any protocol over TCP, such as SSH, to these hosts and ports (at most 16 for a sandbox). The proxy neither reads nor changes this traffic, so only env can be set with it. The sandbox's class must have a transparent network.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.TCPEndpoint{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
 				},
 				Required: []string{"name", "uid"},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.RequestRule{}.OpenAPIModelName()},
+			v1alpha1.RequestRule{}.OpenAPIModelName(), v1alpha1.TCPEndpoint{}.OpenAPIModelName()},
 	}
 }
 
@@ -2932,7 +2951,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 					},
 					"transparentNetwork": {
 						SchemaProps: spec.SchemaProps{
-							Description: "transparentNetwork lets programs reach the allowed hosts without proxy variables: the tool server is their name server, on port 53 of 127.0.0.11. With fullRoot, the system's certificate store trusts the egress proxy. It requires toolServer. A sandbox keeps the variables if it has a runtimeClassName without fullRoot, or a Connection whose port is not 443.",
+							Description: "transparentNetwork lets programs reach the allowed hosts without proxy variables: the tool server is their name server, on port 53 of 127.0.0.11. With fullRoot, the system's certificate store trusts the egress proxy. It requires toolServer. A sandbox keeps the variables if it has a runtimeClassName without fullRoot.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -3267,7 +3286,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionAccess(ref common.Re
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` matches every name below it. The field is required unless allPublicHosts is set.",
+							Description: "hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` matches every name below it. The field is required unless allPublicHosts or tcp is set.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -3332,11 +3351,29 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionAccess(ref common.Re
 							Format:      "",
 						},
 					},
+					"tcp": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "tcp is an alternative to hosts that allows any protocol over TCP, such as SSH, to these hosts and ports (at most 16 for a sandbox). The proxy neither reads nor changes this traffic, so only env can be set with it. The sandbox's class must have a transparent network.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.TCPEndpoint{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
 				},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.RequestRule{}.OpenAPIModelName()},
+			v1alpha1.RequestRule{}.OpenAPIModelName(), v1alpha1.TCPEndpoint{}.OpenAPIModelName()},
 	}
 }
 
@@ -3617,7 +3654,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref common.Refe
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` matches every name below it. The field is required unless allPublicHosts is set.",
+							Description: "hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` matches every name below it. The field is required unless allPublicHosts or tcp is set.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{
@@ -3680,6 +3717,24 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref common.Refe
 							Description: "clientCredentials controls the credentials that the sandbox itself sends: Remove or Keep. Keep cannot be combined with credentials. The field has no effect with Passthrough. Defaults to Remove, or to Keep if browserSession or allPublicHosts is set.",
 							Type:        []string{"string"},
 							Format:      "",
+						},
+					},
+					"tcp": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "tcp is an alternative to hosts that allows any protocol over TCP, such as SSH, to these hosts and ports (at most 16 for a sandbox). The proxy neither reads nor changes this traffic, so only env can be set with it. The sandbox's class must have a transparent network.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.TCPEndpoint{}.OpenAPIModelName()),
+									},
+								},
+							},
 						},
 					},
 					"credentials": {
@@ -3745,7 +3800,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref common.Refe
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.BrowserSession{}.OpenAPIModelName(), v1alpha1.Credential{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.RequestRule{}.OpenAPIModelName()},
+			v1alpha1.BrowserSession{}.OpenAPIModelName(), v1alpha1.Credential{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.RequestRule{}.OpenAPIModelName(), v1alpha1.TCPEndpoint{}.OpenAPIModelName()},
 	}
 }
 
@@ -7443,7 +7498,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 					},
 					"transparentNetwork": {
 						SchemaProps: spec.SchemaProps{
-							Description: "transparentNetwork lets programs reach the allowed hosts without proxy variables: the tool server is their name server, on port 53 of 127.0.0.11. With fullRoot, the system's certificate store trusts the egress proxy. It requires toolServer. A sandbox keeps the variables if it has a runtimeClassName without fullRoot, or a Connection whose port is not 443.",
+							Description: "transparentNetwork lets programs reach the allowed hosts without proxy variables: the tool server is their name server, on port 53 of 127.0.0.11. With fullRoot, the system's certificate store trusts the egress proxy. It requires toolServer. A sandbox keeps the variables if it has a runtimeClassName without fullRoot.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -12373,6 +12428,36 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Suspension(ref common.Referenc
 		},
 		Dependencies: []string{
 			metav1.MicroTime{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_TCPEndpoint(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "TCPEndpoint is one port of one host.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"host": {
+						SchemaProps: spec.SchemaProps{
+							Description: "host is a DNS name in lower case, without a wildcard.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"port": {
+						SchemaProps: spec.SchemaProps{
+							Description: "port is the port on the host.",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+				},
+				Required: []string{"host", "port"},
+			},
+		},
 	}
 }
 

@@ -1,5 +1,5 @@
 // Package nameserver answers the DNS queries of a sandbox with a transparent network. It answers for the members of the
-// sandbox's group, gives every name that the egress proxy accepts the proxy's own address, and remembers the refused
+// sandbox's group, gives every name that the egress proxy accepts an address of the proxy, and remembers the refused
 // names for a notice.
 //
 // It runs in the tool server, where the sandbox's commands can replace it, so nothing outside the pod relies on it. It
@@ -45,7 +45,7 @@ type Config struct {
 type Server struct {
 	Refusals
 	config  Config
-	proxy   proxyClient
+	proxy   *proxyClient
 	members atomic.Pointer[zone]
 }
 
@@ -105,6 +105,7 @@ func (s *Server) resolve(ctx context.Context, name string) (none netip.Addr, err
 		return address, nil
 	}
 	inCluster := patterns.IsClusterName(name) || isBelow(name, s.config.ClusterDomain)
+	var address netip.Addr
 	reason := noNetwork
 	switch {
 	case isBelow(name, "localhost"):
@@ -114,12 +115,12 @@ func (s *Server) resolve(ctx context.Context, name string) (none netip.Addr, err
 	case inCluster && len(s.config.Forward) > 0: // the search list would fill the proxy's log with refusals
 		return none, nil
 	case s.config.Proxy.IsValid():
-		reason, err = s.proxy.lookUp(ctx, name)
+		address, reason, err = s.proxy.lookUp(ctx, name)
 	}
 	switch {
-	case err == nil && reason == "":
+	case address.IsValid():
 		s.forget(name)
-		return s.config.Proxy.Addr(), nil
+		return address, nil
 	case err != nil, reason == rules.HostNotFound:
 		return none, err
 	case inCluster:

@@ -44,6 +44,9 @@ func newProxy(t testing.TB) *proxy {
 		switch {
 		case label == "old": // a proxy of an earlier release answers every path with its certificate
 			fmt.Fprint(w, "{}")
+		case label == "tcp": // the next label is the port of its Service
+			w.Header().Set(rules.ServiceHeader, "127.0.0.2:"+strings.Split(name, ".")[1])
+			w.WriteHeader(http.StatusNoContent)
 		case known && reason == "":
 			w.WriteHeader(http.StatusNoContent)
 		case !known:
@@ -96,6 +99,23 @@ func (r running) lookUp(t *testing.T, network, name string) string {
 		return "SERVFAIL"
 	}
 	return strings.Join(addresses, " ")
+}
+
+func TestAHostWithItsOwnService_ResolvesOnceThatAccepts(t *testing.T) {
+	service, err := net.Listen("tcp", "127.0.0.2:0")
+	require.NoError(t, err)
+	port := service.Addr().(*net.TCPAddr).Port
+	name := fmt.Sprintf("tcp.%d.example.com", port)
+	config := Config{Proxy: newProxy(t).address}
+	s := start(t, config)
+	assert.Equal(t, "127.0.0.2", s.lookUp(t, "udp", name))
+	require.NoError(t, service.Close())
+	assert.Equal(t, "127.0.0.2", s.lookUp(t, "udp", name), "it is checked only once")
+
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	_, err = New(config).proxy.await(ended, service.Addr().String())
+	assert.ErrorIs(t, err, context.Canceled)
 }
 
 func TestNames_ResolveAsTheProxySays_AndOnlyRefusalsAreNoticed(t *testing.T) {

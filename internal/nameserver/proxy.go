@@ -8,8 +8,10 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"sync"
 	"time"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
 )
@@ -24,35 +26,63 @@ const (
 
 // proxyClient asks the egress proxy about names.
 type proxyClient struct {
-	url       string
+	address   netip.AddrPort
 	transport *http.Transport
+	// reached has the Services that have accepted a connection as keys.
+	reached sync.Map
 }
 
-func newProxyClient(address netip.AddrPort) proxyClient {
-	return proxyClient{url: "http://" + address.String() + trust.LookupPath, transport: &http.Transport{
+func newProxyClient(address netip.AddrPort) *proxyClient {
+	return &proxyClient{address: address, transport: &http.Transport{
 		DialContext:     (&net.Dialer{Timeout: dialTimeout}).DialContext,
 		MaxConnsPerHost: maxProxyConnections, MaxIdleConnsPerHost: idleProxyConnections,
 		IdleConnTimeout: proxyIdleTimeout,
 	}}
 }
 
-// lookUp returns why a name does not resolve; empty if it does. An error means that the answer is not known.
-func (p proxyClient) lookUp(ctx context.Context, name string) (rules.Reason, error) {
+// lookUp returns the address of a name, or why it has none. An error means that the answer is not known.
+func (p *proxyClient) lookUp(ctx context.Context, name string) (none netip.Addr, _ rules.Reason, _ error) {
 	query := url.Values{trust.NameParameter: {name}}.Encode()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, p.url+"?"+query, nil)
+	to := url.URL{Scheme: "http", Host: p.address.String(), Path: trust.LookupPath, RawQuery: query}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, to.String(), nil)
 	if err != nil {
-		return "", err
+		return none, "", err
 	}
 	request.Host = trust.Host
 	response, err := p.transport.RoundTrip(request)
 	if err != nil {
-		return "", err
+		return none, "", err
 	}
 	defer func() { _ = response.Body.Close() }()
 	_, _ = io.Copy(io.Discard, response.Body) // so that the connection is used again
 	reason := rules.Reason(response.Header.Get(rules.ReasonHeader))
-	if response.StatusCode == http.StatusNoContent || reason == rules.HostNotFound || explanations[reason] != "" {
-		return reason, nil
+	service := response.Header.Get(rules.ServiceHeader)
+	switch {
+	case reason == rules.HostNotFound, explanations[reason] != "":
+		return none, reason, nil
+	case response.StatusCode != http.StatusNoContent:
+		return none, "", fmt.Errorf("the egress proxy has answered with %s", response.Status)
+	case service == "":
+		return p.address.Addr(), "", nil
 	}
-	return "", fmt.Errorf("the egress proxy has answered with %s", response.Status)
+	address, err := p.await(ctx, service)
+	return address, "", err
+}
+
+// await returns the address of a host's own Service once that leads to the proxy. A node may learn of a new proxy's
+// Services one after another, and the sandbox has waited for only the first.
+func (p *proxyClient) await(ctx context.Context, service string) (none netip.Addr, _ error) {
+	address, err := netip.ParseAddrPort(service)
+	if err != nil {
+		return none, err
+	}
+	_, reached := p.reached.Load(address)
+	for !reached && ctx.Err() == nil {
+		reached = canary.At(service).Reached()
+	}
+	if !reached {
+		return none, ctx.Err()
+	}
+	p.reached.Store(address, nil)
+	return address.Addr(), nil
 }

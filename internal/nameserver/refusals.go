@@ -27,10 +27,11 @@ var explanations = map[rules.Reason]string{
 	noNetwork: "This sandbox has no network access, so it cannot reach HOSTS. " +
 		"Ask for a sandbox with network access.",
 	rules.HostNotAllowed: "No Connection of this sandbox allows HOSTS. " +
-		"Ask for one (kubectl sandbox allow HOST), then use a new sandbox.",
+		"Ask for one (kubectl sandbox allow HOST, or --tcp HOST:PORT for SSH and databases), then use a new sandbox.",
 	rules.HostNotListed: "This sandbox's list of hosts does not include HOSTS. Ask for the list to be extended.",
 	rules.AddressNotAllowed: "The egress proxy may not connect to the address of HOSTS. " +
-		"Ask for a Connection that names the host, and for its address in the server's --egress-allowed-cidr.",
+		"Ask for a Connection that names the host, and for its address in the server's --egress-allowed-cidr " +
+		"(--egress-allowed-tcp-cidr for plain TCP).",
 	serviceNotAllowed: "This sandbox does not know the address of HOSTS. " +
 		"Ask for the Service in the class's egress.allowedServices, and for egress.dns if it is headless or new. " +
 		"Then use a new sandbox.",

@@ -56,6 +56,9 @@ func (o *EgressOptions) addFlags(fs *pflag.FlagSet) {
 		"The sandbox-egress image, which runs the egress proxy for sandboxes with Connections. It must be pullable in every namespace.")
 	fs.Func("egress-allowed-cidr",
 		"Private address range, as a `CIDR`, that the hosts of Connections may resolve to. Repeat the flag for each range.", rules.AppendRange(&o.Ranges.Allowed))
+	fs.Func("egress-allowed-tcp-cidr", "Private address range, as a `CIDR`, that Connections may reach with plain "+
+		"TCP, to which --egress-allowed-cidr does not apply. Repeat the flag for each range.",
+		rules.AppendRange(&o.Ranges.AllowedTCP))
 	fs.Func("egress-denied-cidr", "Public addresses, as a `CIDR`, that no Connection may reach, such as the cluster's own. Repeat the flag for each range.", rules.AppendRange(&o.Ranges.Denied))
 	fs.StringVar(&o.Isolation, "egress-isolation", o.Isolation, "What happens to a sandbox whose NetworkPolicy is still not enforced after 30 seconds. "+
 		"Require: it does not start. Report: it starts, and has the condition IsolationWeakened.")
@@ -85,7 +88,9 @@ func (o *EgressOptions) addTestHost(text string) error {
 		return nil
 	}
 	o.TestHosts = append(o.TestHosts, corev1.HostAlias{IP: ip, Hostnames: []string{name}})
-	o.Ranges.Allowed = append(o.Ranges.Allowed, netip.PrefixFrom(address, address.BitLen()))
+	alone := netip.PrefixFrom(address, address.BitLen())
+	o.Ranges.Allowed = append(o.Ranges.Allowed, alone)
+	o.Ranges.AllowedTCP = append(o.Ranges.AllowedTCP, alone)
 	return nil
 }
 
@@ -96,6 +101,9 @@ func (o *EgressOptions) validate() []error {
 	}
 	if err := o.Ranges.Validate(); err != nil {
 		errs = append(errs, fmt.Errorf("--egress-allowed-cidr: %w", err))
+	}
+	if err := o.Ranges.ForTCP().Validate(); err != nil {
+		errs = append(errs, fmt.Errorf("--egress-allowed-tcp-cidr: %w", err))
 	}
 	if len(validation.IsDNS1123Subdomain(o.EnrolmentClass)) > 0 {
 		errs = append(errs, fmt.Errorf("--enrolment-class is %q: give the name of a ClusterSandboxClass", o.EnrolmentClass))

@@ -48,6 +48,7 @@ func TestValidate(t *testing.T) {
 		"a private range: valid":    {[]string{"--egress-allowed-cidr=10.20.0.0/16", "--egress-denied-cidr=8.8.4.0/24"}, ""},
 		"ranges that overlap":       {[]string{"--egress-allowed-cidr=10.0.0.0/8", "--egress-denied-cidr=10.96.0.0/12"}, "overlaps the denied range 10.96.0.0/12"},
 		"a range with the metadata": {[]string{"--egress-allowed-cidr=169.0.0.0/8"}, "link-local"},
+		"TCP to the metadata":       {[]string{"--egress-allowed-tcp-cidr=169.0.0.0/8"}, "--egress-allowed-tcp-cidr: the allowed"},
 		"a test host on loopback":   {[]string{"--insecure-egress-test-hosts=a.example.com=127.0.0.1"}, "loopback"},
 		"no image of the proxy":     {[]string{"--egress-image="}, "set it to this release's sandbox-egress image"},
 		"an unknown isolation":      {[]string{"--egress-isolation=Off"}, "write Require or Report"},

@@ -97,6 +97,9 @@ func Bind(class *v1alpha1.SandboxClassSpec, bindings []v1alpha1.ConnectionBindin
 	if len(bound) == 0 {
 		return nil, refusal
 	}
+	if refusal := CheckNetwork(class, bound); refusal != nil {
+		return nil, refusal
+	}
 	out := &v1alpha1.SandboxEgress{}
 	for i, c := range bound {
 		if refusal := cmp.Or(reserved(class, c), Conflict(bound[:i], c)); refusal != nil {
@@ -135,6 +138,9 @@ func boundTo(class *v1alpha1.SandboxClassSpec, bindings []v1alpha1.ConnectionBin
 func Conflict(others []*v1alpha1.Connection, c *v1alpha1.Connection) *Refusal {
 	for _, other := range others {
 		if refusal := cmp.Or(besideAllHosts(other, c), besideAllHosts(c, other)); refusal != nil {
+			return refusal
+		}
+		if refusal := cmp.Or(bypassedByTCP(other, c), bypassedByTCP(c, other)); refusal != nil {
 			return refusal
 		}
 		if both := patterns.Common(other.Spec.Hosts, c.Spec.Hosts); len(both) > 0 {

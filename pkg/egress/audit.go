@@ -23,7 +23,7 @@ type entry struct {
 	began                          time.Time
 	source                         rules.Source
 	connection, method, host, path string
-	port                           int // set unless it is 443
+	port                           int // set unless it is 443 with HTTP or TLS
 	webSocket                      bool
 	// forwarded is set once the request has a connection to the host. From then on the host may act on it, however it ends here.
 	forwarded atomic.Bool
@@ -61,7 +61,8 @@ func asRefusal(err error) *rules.Refusal {
 			"add it to the Connection's caBundle"}
 	}
 	if errors.Is(err, ssrf.ErrProhibitedIP) {
-		return &rules.Refusal{Reason: rules.AddressNotAllowed, Message: err.Error() + ": to allow a private range, use the server's --egress-allowed-cidr"}
+		return &rules.Refusal{Reason: rules.AddressNotAllowed, Message: err.Error() + ": to allow a private range, " +
+			"use the server's --egress-allowed-cidr, or --egress-allowed-tcp-cidr for plain TCP"}
 	}
 	return &rules.Refusal{Reason: rules.HostUnreachable, Message: err.Error()}
 }

@@ -19,6 +19,8 @@ import (
 type client struct {
 	net.Conn
 	address netip.Addr
+	// port is the host's port that the program has connected to, if it knows of no proxy.
+	port int
 	// target is what CONNECT or the TLS server name has named; the zero value before that.
 	target rules.Target
 	// open ends when the connection is closed.
@@ -36,9 +38,9 @@ type idleTimer struct {
 	after time.Duration
 }
 
-func newClient(conn net.Conn) *client {
+func newClient(conn net.Conn, port int) *client {
 	from, _ := netip.ParseAddrPort(conn.RemoteAddr().String()) // an invalid one is no sandbox's
-	c := &client{Conn: conn, address: from.Addr().Unmap()}
+	c := &client{Conn: conn, address: from.Addr().Unmap(), port: port}
 	c.open, c.closed = context.WithCancelCause(context.Background())
 	capBuffers(conn)
 	return c

@@ -28,6 +28,8 @@ type hold struct {
 	target rules.Target
 	// unread is true for a tunnel whose TLS is passed through.
 	unread bool
+	// tcp is true for plain TCP, which needs no still.
+	tcp bool
 	// still refuses it if the target's Connection has changed in a way that matters.
 	still func(*rules.Connection) error
 	end   context.CancelCauseFunc
@@ -70,11 +72,20 @@ func (r *currentRules) while(ctx context.Context, h hold) context.Context {
 	return ctx
 }
 
-func (h *hold) check(set *rules.Set) {
-	connection, err := set.Connection(h.target)
-	if err == nil {
-		err = h.still(connection)
+// connection returns the Connection that still allows what is held.
+func (h *hold) connection(set *rules.Set) (*rules.Connection, error) {
+	if h.tcp {
+		return set.TCPConnection(h.target)
 	}
+	connection, err := set.Connection(h.target)
+	if err != nil {
+		return nil, err
+	}
+	return connection, h.still(connection)
+}
+
+func (h *hold) check(set *rules.Set) {
+	connection, err := h.connection(set)
 	if _, known := set.Source(h.client.address); !known {
 		err = errors.New("the sandbox has ended")
 	}

@@ -14,7 +14,7 @@ import (
 // lookupMethod is the method in the audit line of a lookup.
 const lookupMethod = "LOOKUP"
 
-// lookUp tells a sandbox's name server whether a name is allowed and exists. The response has no address.
+// lookUp tells a sandbox's name server whether a name is allowed and exists. The response has no address of the host.
 func (p *Proxy) lookUp(w http.ResponseWriter, r *http.Request, e *entry) error {
 	e.method = lookupMethod
 	e.path = ""
@@ -23,34 +23,57 @@ func (p *Proxy) lookUp(w http.ResponseWriter, r *http.Request, e *entry) error {
 	if err != nil {
 		return err
 	}
-	connection, err := p.connectionFor(target, e)
+	ctx, cancel := context.WithTimeout(r.Context(), handshakeTimeout)
+	defer cancel()
+	err = p.lookUpForTLS(ctx, target, e)
+	if _, noTCP := p.rules.get().TCPConnection(target); err != nil && noTCP == nil {
+		err = p.lookUpForTCP(ctx, target, e)
+	}
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), handshakeTimeout)
-	defer cancel()
-	e.forwarded.Store(true)
-	err = p.Lookup(ctx, target.Host+".", connection.AllPublicHosts) // the dot keeps the cluster's search domains out
-	if failure, is := errors.AsType[*net.DNSError](err); is && failure.IsNotFound {
-		return rules.HostNotFound.Refuse("%s does not exist: check its spelling", target.Host)
-	}
-	if err != nil {
-		return hideAddress(err, target.Host, connection.AllPublicHosts)
+	for _, listener := range p.Listeners {
+		if listener.Target.Host == target.Host {
+			w.Header().Set(rules.ServiceHeader, listener.Service.String())
+		}
 	}
 	e.status = http.StatusNoContent
 	w.WriteHeader(e.status)
 	return nil
 }
 
-// lookUpWithin returns a Config.Lookup that accepts a name if one of its addresses may be dialled.
-func lookUpWithin(ranges rules.Ranges) func(context.Context, string, bool) error {
-	named := ranges.Control()
-	public := ranges.OnlyPublic().Control()
-	return func(ctx context.Context, name string, onlyPublic bool) error {
-		check := named
-		if onlyPublic {
-			check = public
-		}
+func (p *Proxy) lookUpForTLS(ctx context.Context, target rules.Target, e *entry) error {
+	connection, err := p.connectionFor(target, e)
+	if err != nil {
+		return err
+	}
+	if connection.AllPublicHosts {
+		return hideAddress(lookUpRooted(ctx, p.LookupPublic, target.Host, e), target.Host, true)
+	}
+	return lookUpRooted(ctx, p.Lookup, target.Host, e)
+}
+
+func (p *Proxy) lookUpForTCP(ctx context.Context, target rules.Target, e *entry) error {
+	if _, err := p.decide((*rules.Set).TCPConnection, target, e); err != nil {
+		return err
+	}
+	return lookUpRooted(ctx, p.LookupTCP, target.Host, e)
+}
+
+// lookUpRooted adds a trailing dot to the name, which keeps the cluster's search domains out.
+func lookUpRooted(ctx context.Context, lookUp LookupFunc, host string, e *entry) error {
+	e.forwarded.Store(true)
+	err := lookUp(ctx, host+".")
+	if failure, is := errors.AsType[*net.DNSError](err); is && failure.IsNotFound {
+		return rules.HostNotFound.Refuse("%s does not exist: check its spelling", host)
+	}
+	return err
+}
+
+// lookUpWithin accepts a name if one of its addresses may be dialled.
+func lookUpWithin(ranges rules.Ranges) LookupFunc {
+	check := ranges.Control()
+	return func(ctx context.Context, name string) error {
 		addresses, err := net.DefaultResolver.LookupNetIP(ctx, "ip", name)
 		for _, address := range addresses {
 			address = address.Unmap()

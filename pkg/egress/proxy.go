@@ -42,15 +42,19 @@ type Config struct {
 	// Credentials has a file for each rules.Secret. They are read for each request, because the kubelet replaces them.
 	Credentials fs.FS
 	// Dial opens the connections to hosts, and refuses the addresses that are not allowed. DialPublic does so for a Connection that allows
-	// all public hosts.
-	Dial, DialPublic DialFunc
-	// Lookup returns the error that dialling a name would have before any packet is sent to the host.
-	Lookup func(ctx context.Context, name string, onlyPublic bool) error
-	Audit  *slog.Logger
+	// all public hosts, and DialTCP for plain TCP.
+	Dial, DialPublic, DialTCP DialFunc
+	// Lookup, LookupPublic and LookupTCP allow the same addresses as these.
+	Lookup, LookupPublic, LookupTCP LookupFunc
+	Listeners                       []rules.Listener
+	Audit                           *slog.Logger
 }
 
 // DialFunc is the DialContext of a net.Dialer.
 type DialFunc func(ctx context.Context, network, address string) (net.Conn, error)
+
+// LookupFunc returns the error that dialling a name would have before any packet is sent to the host.
+type LookupFunc func(ctx context.Context, name string) error
 
 // Proxy serves the sandboxes that have one set of Connections.
 type Proxy struct {
@@ -59,7 +63,8 @@ type Proxy struct {
 	transports                                transports
 	memory                                    memory
 	connections, multiplexed, requests, dials counter
-	transparentTunnels                        atomic.Int64
+	// awaitedTunnels counts the tunnels for which Shutdown waits.
+	awaitedTunnels atomic.Int64
 	// clients has each open *client as a key.
 	clients sync.Map
 	// server reads the requests of all connections: plain ones, and those whose TLS the proxy has ended.
@@ -92,13 +97,26 @@ func (p *Proxy) Update(set *rules.Set) {
 
 // Serve serves sandboxes until the listener is closed.
 func (p *Proxy) Serve(listener net.Listener) error {
-	return canary.AcceptEach(listener, func(conn net.Conn) { go p.serveConnection(newClient(conn)) })
+	return p.serveFor(listener, rules.Target{Port: httpsPort})
 }
 
-// Shutdown waits until the requests in flight and the tunnels of transparent Connections have ended, or ctx has.
+// serveFor serves the connections that stand for the Target of a rules.Listener.
+func (p *Proxy) serveFor(listener net.Listener, target rules.Target) error {
+	return canary.AcceptEach(listener, func(conn net.Conn) {
+		c := newClient(conn, target.Port)
+		if target.Host == "" {
+			go p.serveConnection(c)
+		} else {
+			go p.serveTCP(c, target)
+		}
+	})
+}
+
+// Shutdown waits until the requests in flight, plain TCP and the tunnels of transparent Connections have ended, or ctx
+// has.
 func (p *Proxy) Shutdown(ctx context.Context) error {
 	err := p.server.Shutdown(ctx)
-	for ticks := time.Tick(shutdownPoll); p.transparentTunnels.Load() > 0 && ctx.Err() == nil; {
+	for ticks := time.Tick(shutdownPoll); p.awaitedTunnels.Load() > 0 && ctx.Err() == nil; {
 		<-ticks
 	}
 	return err

@@ -25,6 +25,7 @@ type Options struct {
 	Server                string // host:port of the pod endpoint
 	Identity, Credentials string // folders
 	Ranges                rules.Ranges
+	Listeners             []rules.Listener
 }
 
 // Run serves until ctx ends. It does not listen before the server has told it its rules.
@@ -38,10 +39,10 @@ func (o *Options) Run(ctx context.Context, log *slog.Logger) error {
 		return err
 	}
 	p := New(Config{
-		Authority: authority, Credentials: os.DirFS(o.Credentials), Audit: log,
-		Dial:       (&net.Dialer{Control: o.Ranges.Control()}).DialContext,
-		DialPublic: (&net.Dialer{Control: o.Ranges.OnlyPublic().Control()}).DialContext,
-		Lookup:     lookUpWithin(o.Ranges),
+		Authority: authority, Credentials: os.DirFS(o.Credentials), Listeners: o.Listeners, Audit: log,
+		Dial: dialWithin(o.Ranges), Lookup: lookUpWithin(o.Ranges),
+		DialPublic: dialWithin(o.Ranges.OnlyPublic()), LookupPublic: lookUpWithin(o.Ranges.OnlyPublic()),
+		DialTCP: dialWithin(o.Ranges.ForTCP()), LookupTCP: lookUpWithin(o.Ranges.ForTCP()),
 	})
 	if err := server.Poll(ctx, p); err != nil {
 		return err
@@ -52,6 +53,9 @@ func (o *Options) Run(ctx context.Context, log *slog.Logger) error {
 
 	ports := map[int]func(net.Listener) error{
 		rules.ProxyPort: p.Serve, rules.CanaryPort: canary.Serve, rules.ConfirmPort: p.serveConfirmations,
+	}
+	for _, further := range o.Listeners {
+		ports[further.Port] = func(listener net.Listener) error { return p.serveFor(listener, further.Target) }
 	}
 	failed := make(chan error, len(ports))
 	for port, serve := range ports {
@@ -71,4 +75,8 @@ func (o *Options) Run(ctx context.Context, log *slog.Logger) error {
 	ending, cancel := context.WithTimeout(serving, shutdownTimeout)
 	defer cancel()
 	return p.Shutdown(ending)
+}
+
+func dialWithin(ranges rules.Ranges) DialFunc {
+	return (&net.Dialer{Control: ranges.Control()}).DialContext
 }

@@ -47,8 +47,12 @@ func lookUpRequest(name string) string {
 func TestLookUp_AsksOnlyForAllowedNames_AndTellsNoAddress(t *testing.T) {
 	inWorld(t, func(w *world) {
 		var asked []string
-		w.proxy.Lookup = func(_ context.Context, name string, onlyPublic bool) error {
-			asked = append(asked, fmt.Sprint(name, " ", onlyPublic))
+		w.proxy.Lookup = func(_ context.Context, name string) error {
+			asked = append(asked, name)
+			return nil
+		}
+		w.proxy.LookupPublic = func(_ context.Context, name string) error {
+			asked = append(asked, "public "+name)
 			return map[string]error{
 				"missing.example.com.":  &net.DNSError{IsNotFound: true},
 				"slow.example.com.":     &net.DNSError{IsTimeout: true},
@@ -71,7 +75,7 @@ func TestLookUp_AsksOnlyForAllowedNames_AndTellsNoAddress(t *testing.T) {
 		w.allow(func(s *rules.Set) { s.Idle, s.Sources = s.Sources, nil })
 		assert.Contains(w, lookUp(api), "Revoked")
 		assert.Equal(w, []string{
-			api + ". false", "missing.example.com. true", "slow.example.com. true", "internal.example.com. true",
+			api + ".", "public missing.example.com.", "public slow.example.com.", "public internal.example.com.",
 		}, asked)
 	})
 }
@@ -83,7 +87,7 @@ func FuzzOnlyAllowedNamesAreLookedUp(f *testing.F) {
 	f.Add("CONNECT " + api + ":80 HTTP/1.1\r\n\r\n" + rawGet("secret.example.com", ""))
 	f.Fuzz(func(t *testing.T, sent string) {
 		inWorld(t, func(w *world) {
-			w.proxy.Lookup = func(_ context.Context, name string, _ bool) error {
+			w.proxy.Lookup = func(_ context.Context, name string) error {
 				assert.Contains(w, []string{api + ".", files + "."}, name)
 				return nil
 			}

@@ -18,15 +18,18 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 )
 
-// dialHost adds a trailing dot to the name. Without it, the cluster's search domains would be tried first.
-func (p *Proxy) dialHost(ctx context.Context, address string, onlyPublic bool) (net.Conn, error) {
+// dialRooted adds a trailing dot to the name. Without it, the cluster's search domains would be tried first.
+func dialRooted(ctx context.Context, dial DialFunc, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	rooted := strings.Replace(address, ":", ".:", 1)
+	return dial(ctx, "tcp", strings.Replace(address, ":", ".:", 1))
+}
+
+func (p *Proxy) dialHost(ctx context.Context, address string, onlyPublic bool) (net.Conn, error) {
 	if !onlyPublic {
-		return p.Dial(ctx, "tcp", rooted)
+		return dialRooted(ctx, p.Dial, address)
 	}
-	conn, err := p.DialPublic(ctx, "tcp", rooted)
+	conn, err := dialRooted(ctx, p.DialPublic, address)
 	return conn, hideAddress(err, address, onlyPublic)
 }
 

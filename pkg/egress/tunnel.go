@@ -51,13 +51,21 @@ func (p *Proxy) connect(w http.ResponseWriter, r *http.Request, c *client, e *en
 	return nil
 }
 
+// finder returns the Connection that allows a target: for HTTP and TLS, or for plain TCP.
+type finder func(*rules.Set, rules.Target) (*rules.Connection, error)
+
 func (p *Proxy) connectionFor(target rules.Target, e *entry) (*rules.Connection, error) {
+	return p.decide((*rules.Set).Connection, target, e)
+}
+
+// decide applies the Connections and the sandbox's list of hosts to a target.
+func (p *Proxy) decide(find finder, target rules.Target, e *entry) (*rules.Connection, error) {
 	e.host = target.Host
 	if target.Port != 443 {
 		e.port = target.Port
 	}
 	set := p.rules.get()
-	connection, err := set.Connection(target)
+	connection, err := find(set, target)
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +129,7 @@ func (c *client) readTarget() error {
 	case c.target.Host != "":
 		return c.target.Confirm(name)
 	}
-	c.target, err = rules.ParseTarget(name, httpsPort)
+	c.target, err = rules.ParseTarget(name, c.port)
 	return err
 }
 
@@ -199,29 +207,22 @@ func handshakeAdvice(err error) string {
 // passThrough copies bytes between a sandbox and its host until the host ends the connection, or ctx ends.
 func (p *Proxy) passThrough(ctx context.Context, c *client, connection *rules.Connection, e *entry) error {
 	defer p.announce(e).Stop()
-	window := p.memory.window()
-	if err := p.memory.hold(c, tunnelCost+window); err != nil {
-		return err
-	}
-	host, err := p.dialHost(ctx, c.target.String(), connection.AllPublicHosts)
+	host, err := p.dialTunnel(ctx, e, func() (net.Conn, error) {
+		return p.dialHost(ctx, c.target.String(), connection.AllPublicHosts)
+	})
 	if err != nil {
 		return err
 	}
-	context.AfterFunc(ctx, func() { _ = host.Close() })
-	if window == smallWindow {
-		capBuffers(host)
-	}
-	e.forwarded.Store(true)
 	if connection.Passthrough {
 		c.closeWhenIdle(idleTimeout)
 	} else {
 		c.closeWhenIdle(slowResponseTimeout)
-		p.transparentTunnels.Add(1)
-		defer p.transparentTunnels.Add(-1)
+		p.awaitedTunnels.Add(1)
+		defer p.awaitedTunnels.Add(-1)
 	}
 	go func() {
 		_, err := io.Copy(host, c)
-		if tcp, ok := host.(*net.TCPConn); err != nil || !ok || tcp.CloseWrite() != nil {
+		if err != nil || closeWrite(host) != nil {
 			_ = c.Close()
 		}
 	}()
@@ -229,4 +230,29 @@ func (p *Proxy) passThrough(ctx context.Context, c *client, connection *rules.Co
 	_ = c.Close()
 	e.status, e.refusal = http.StatusOK, refusalIn(ctx)
 	return nil
+}
+
+// dialTunnel charges a tunnel to its sandbox, and returns a connection to the host that is closed when ctx ends.
+func (p *Proxy) dialTunnel(ctx context.Context, e *entry, dial func() (net.Conn, error)) (net.Conn, error) {
+	window := p.memory.window()
+	if err := p.memory.hold(e.client, tunnelCost+window); err != nil {
+		return nil, err
+	}
+	host, err := dial()
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, func() { _ = host.Close() })
+	if window == smallWindow {
+		capBuffers(host)
+	}
+	e.forwarded.Store(true)
+	return host, nil
+}
+
+func closeWrite(conn net.Conn) error {
+	if tcp, ok := conn.(*net.TCPConn); ok {
+		return tcp.CloseWrite()
+	}
+	return errors.ErrUnsupported
 }

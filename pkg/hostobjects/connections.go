@@ -78,7 +78,7 @@ func leadToProxy(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
 	hostname := cmp.Or(pod.Spec.Hostname, pod.Name)
 	variables := slices.Concat(variablesOf(class), s.Spec.Egress.Env, proxyVariables(s, hostname, network))
 	env := environment(variables)
-	if !s.Spec.HasTransparentNetwork() {
+	if !s.Spec.Class.HasTransparentNetwork() {
 		env = withOwnAddress(env)
 		hosts := slices.DeleteFunc(patterns.Exact(connections.Hosts(s.Spec.Egress)), memberHosts(s).Has)
 		if len(hosts) > 0 { // for programs that know no proxy
@@ -131,7 +131,7 @@ func proxyVariables(s *v1alpha1.Sandbox, hostname string, network Network) []v1a
 		}
 	}
 	java := "-Djavax.net.ssl.trustStore=" + inTools(trust.JavaFile)
-	if !s.Spec.HasTransparentNetwork() {
+	if !s.Spec.Class.HasTransparentNetwork() {
 		direct := slices.Concat(directHosts(s, hostname), network.ServiceIPs, sets.List(memberHosts(s)))
 		set("http://"+hostPort(network.ProxyIP, rules.ProxyPort), "HTTP_PROXY", "http_proxy", "HTTPS_PROXY", "https_proxy")
 		set(strings.Join(direct, ","), "NO_PROXY", "no_proxy")
@@ -140,7 +140,7 @@ func proxyVariables(s *v1alpha1.Sandbox, hostname string, network Network) []v1a
 			network.ProxyIP, rules.ProxyPort, strings.Join(direct, "|"))
 	}
 	set(inTools(trust.BundleFile), slices.Concat(v1alpha1.BundleVariables, moreBundleVariables)...)
-	if !s.Spec.HasTransparentNetwork() || !s.Spec.Class.FullRoot { // otherwise apt uses the system's store
+	if !s.Spec.Class.HasTransparentNetwork() || !s.Spec.Class.FullRoot { // otherwise apt uses the system's store
 		set(inTools(trust.AptFile), "APT_CONFIG")
 	}
 	set(java, v1alpha1.JavaVariable)
@@ -166,8 +166,13 @@ func directHosts(s *v1alpha1.Sandbox, hostname string) []string {
 }
 
 // toProxy is the rule of a sandbox's NetworkPolicy that lets it reach its egress proxy.
-func toProxy(proxy string) networkingv1.NetworkPolicyEgressRule {
-	return networkingv1.NetworkPolicyEgressRule{To: []networkingv1.NetworkPolicyPeer{{PodSelector: selectorOf(proxy)}}, Ports: tcpPorts(rules.ProxyPort)}
+func toProxy(s *v1alpha1.Sandbox) networkingv1.NetworkPolicyEgressRule {
+	ports := []int32{rules.ProxyPort}
+	if s.Spec.Class.HasTransparentNetwork() {
+		ports = sandboxPorts(s.Spec.Egress)
+	}
+	peers := []networkingv1.NetworkPolicyPeer{{PodSelector: selectorOf(s.ProxyName())}}
+	return networkingv1.NetworkPolicyEgressRule{To: peers, Ports: tcpPorts(ports...)}
 }
 
 // ToProxyAddress returns the rule for the ports 443 and 80 of a proxy's Service, which share the proxy's target port. It returns none while the Service

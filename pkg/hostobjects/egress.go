@@ -76,7 +76,7 @@ func Egress(s *v1alpha1.Sandbox, services map[types.NamespacedName]*corev1.Servi
 		}
 	}
 	if s.Spec.Egress != nil {
-		rules = append(rules, toProxy(s.ProxyName()))
+		rules = append(rules, toProxy(s))
 	}
 	return rules, faults
 }

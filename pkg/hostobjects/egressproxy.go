@@ -1,6 +1,7 @@
 package hostobjects
 
 import (
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -57,6 +58,8 @@ type Proxy struct {
 	Platform Platform
 	// ServerPeers match the server's pods.
 	ServerPeers []networkingv1.NetworkPolicyPeer
+	// HostAddresses has the cluster IP of each of the HostServices. Only the Deployment needs them.
+	HostAddresses map[string]netip.Addr
 }
 
 // ProxyOf is the name of the egress proxy that an object belongs to; empty if it belongs to none.
@@ -107,6 +110,7 @@ func (p *Proxy) podSpec() corev1.PodSpec {
 	for _, denied := range p.Ranges.Denied {
 		args = append(args, "--denied-cidr="+denied.String())
 	}
+	args = append(args, p.listenerFlags()...)
 	secrets := []corev1.VolumeProjection{}
 	for _, secret := range p.Secrets { // optional, so that the proxy runs and can say which is missing
 		secrets = append(secrets, corev1.VolumeProjection{Secret: &corev1.SecretProjection{
@@ -132,35 +136,44 @@ func (p *Proxy) podSpec() corev1.PodSpec {
 	return *pod.DeepCopy() // a response is decoded into it
 }
 
-// Service has this address, or any if that is empty. Its ports 443 and 80 are for programs that know no proxy.
+// Service has this address, or any if that is empty. Its ports 443 and 80, and the ports of the Connections, are
+// for programs that know no proxy.
 func (p *Proxy) Service(clusterIP string) *corev1.Service {
-	port := func(name string, port, target int32) corev1.ServicePort {
-		return corev1.ServicePort{Name: name, Port: port, Protocol: corev1.ProtocolTCP, TargetPort: intstr.FromInt32(target)}
+	ports := []corev1.ServicePort{
+		servicePort("proxy", rules.ProxyPort, rules.ProxyPort),
+		servicePort("canary", rules.CanaryPort, rules.CanaryPort),
+		servicePort("https", v1alpha1.HTTPSPort, rules.ProxyPort),
+		servicePort("http", v1alpha1.HTTPPort, rules.ProxyPort),
+	}
+	for _, listener := range listenersOf(p.Egress) {
+		if listener.Target.Host == "" && !isFixedPort(listener.Target.Port) {
+			ports = append(ports, portOfListener(listener))
+		}
 	}
 	return &corev1.Service{ObjectMeta: p.meta(), Spec: corev1.ServiceSpec{
 		Type: corev1.ServiceTypeClusterIP, ClusterIP: clusterIP, Selector: selectorOf(p.Egress.Proxy).MatchLabels,
-		Ports: []corev1.ServicePort{
-			port("proxy", rules.ProxyPort, rules.ProxyPort), port("canary", rules.CanaryPort, rules.CanaryPort),
-			port("https", 443, rules.ProxyPort), port("http", 80, rules.ProxyPort),
-		},
+		Ports: ports,
 	}}
 }
 
 // NetworkPolicy repeats what the proxy checks itself: who calls it, and which addresses it dials.
 func (p *Proxy) NetworkPolicy() *networkingv1.NetworkPolicy {
-	var ports []int32
+	var tlsPorts, plainPorts []int32
 	for _, bound := range p.Egress.Connections {
-		ports = append(ports, bound.Port)
+		if len(bound.TCP) == 0 {
+			tlsPorts = append(tlsPorts, bound.Port)
+		}
 		if bound.Transparent {
-			ports = append(ports, 80)
+			tlsPorts = append(tlsPorts, v1alpha1.HTTPPort)
+		}
+		for _, endpoint := range bound.TCP {
+			plainPorts = append(plainPorts, endpoint.Port)
 		}
 	}
-	slices.Sort(ports)
-	ports = slices.Compact(ports)
 	out := denyAll(p.meta())
 	sandboxes := &metav1.LabelSelector{MatchLabels: map[string]string{v1alpha1.LabelEgress: p.Egress.Proxy}}
 	out.Spec.Ingress = []networkingv1.NetworkPolicyIngressRule{
-		{From: []networkingv1.NetworkPolicyPeer{{PodSelector: sandboxes}}, Ports: tcpPorts(rules.ProxyPort)},
+		{From: []networkingv1.NetworkPolicyPeer{{PodSelector: sandboxes}}, Ports: tcpPorts(sandboxPorts(p.Egress)...)},
 		{Ports: tcpPorts(rules.CanaryPort)},
 	}
 	if len(p.ServerPeers) > 0 { // a rule without peers would admit all
@@ -169,21 +182,34 @@ func (p *Proxy) NetworkPolicy() *networkingv1.NetworkPolicy {
 	}
 	// Amazon's network plugin denies an exception of one rule to all others, unless they name a smaller range.
 	out.Spec.Egress = append([]networkingv1.NetworkPolicyEgressRule{p.Server.rule()}, toClusterIP(p.Server.IP, tcpPorts(PodEndpointPort))...)
-	for _, block := range p.addresses() { // a rule for each, because some plugins apply one block's exceptions to the others of its rule
-		out.Spec.Egress = append(out.Spec.Egress, networkingv1.NetworkPolicyEgressRule{To: []networkingv1.NetworkPolicyPeer{{IPBlock: block}}, Ports: tcpPorts(ports...)})
-	}
+	out.Spec.Egress = append(out.Spec.Egress, toRanges(p.Ranges, tlsPorts)...)
+	out.Spec.Egress = append(out.Spec.Egress, toRanges(p.Ranges.ForTCP(), plainPorts)...)
 	for _, peer := range p.Resolver {
 		out.Spec.Egress = append(out.Spec.Egress, peer.rule())
 	}
 	return out
 }
 
-// addresses are those that the proxy may dial.
-func (p *Proxy) addresses() []*networkingv1.IPBlock {
+// toRanges returns a rule for each block, because some plugins apply one block's exceptions to the others of its rule.
+func toRanges(ranges rules.Ranges, ports []int32) []networkingv1.NetworkPolicyEgressRule {
+	if len(ports) == 0 { // a rule without ports would allow all
+		return nil
+	}
+	ports = slices.Compact(slices.Sorted(slices.Values(ports)))
+	var out []networkingv1.NetworkPolicyEgressRule
+	for _, block := range blocksOf(ranges) {
+		peers := []networkingv1.NetworkPolicyPeer{{IPBlock: block}}
+		out = append(out, networkingv1.NetworkPolicyEgressRule{To: peers, Ports: tcpPorts(ports...)})
+	}
+	return out
+}
+
+// blocksOf returns the addresses that the proxy may dial.
+func blocksOf(ranges rules.Ranges) []*networkingv1.IPBlock {
 	var out []*networkingv1.IPBlock
 	for _, public := range rules.Public {
 		block, denied := &networkingv1.IPBlock{CIDR: public.String()}, false
-		for _, closed := range p.Ranges.Closed() {
+		for _, closed := range ranges.Closed() {
 			if closed.Overlaps(public) {
 				block.Except, denied = append(block.Except, closed.String()), denied || closed.Bits() <= public.Bits()
 			}
@@ -192,7 +218,7 @@ func (p *Proxy) addresses() []*networkingv1.IPBlock {
 			out = append(out, block)
 		}
 	}
-	for _, allowed := range p.Ranges.Allowed {
+	for _, allowed := range ranges.Allowed {
 		out = append(out, &networkingv1.IPBlock{CIDR: allowed.String()})
 	}
 	return out

@@ -52,7 +52,7 @@ func ClusterDNSOf(resolvConf string) ClusterDNS {
 // Services that exist. With Connections, the Sandbox's status must have the proxy's address.
 func ResolveNames(pod *corev1.Pod, s *v1alpha1.Sandbox, services map[types.NamespacedName]*corev1.Service,
 	cluster ClusterDNS) {
-	if !s.Spec.HasTransparentNetwork() {
+	if !s.Spec.Class.HasTransparentNetwork() {
 		return
 	}
 	if s.Spec.Group != nil { // its peers resolve this name

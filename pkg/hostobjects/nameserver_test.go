@@ -52,7 +52,6 @@ func TestTransparentNetwork_APodHasEitherTheNameServerOrTheVariables(t *testing.
 	}{
 		"a RuntimeClass":                {gVisor, false},
 		"a RuntimeClass with full root": {func(s *v1alpha1.Sandbox) { gVisor(s); s.Spec.Class.FullRoot = true }, true},
-		"another port":                  {func(s *v1alpha1.Sandbox) { s.Spec.Egress.Connections[0].Port = 8443 }, false},
 	} {
 		pod := transparentPod(tt.change)
 		assert.Equal(t, tt.transparent, pod.Spec.DNSPolicy == corev1.DNSNone, name)

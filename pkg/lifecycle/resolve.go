@@ -90,7 +90,7 @@ func PlanOf(spec *v1alpha1.SandboxSpec) *v1alpha1.SandboxPlan {
 	plan := &v1alpha1.SandboxPlan{
 		Image: class.Image, Resources: *class.Resources.DeepCopy(), FullRoot: class.FullRoot,
 		Evaluations: class.Evaluations, User: userOf(class), WorkingDir: class.WorkingDir,
-		TransparentNetwork: spec.HasTransparentNetwork(),
+		TransparentNetwork: spec.Class.HasTransparentNetwork(),
 	}
 	if spec.Egress != nil {
 		plan.Hosts = connections.Hosts(spec.Egress)

@@ -22,6 +22,7 @@ func withClass(t *testing.T) *world {
 	class.Spec.Connections, index.Spec.Hosts = []v1alpha1.ClassConnection{{Role: "index"}}, []string{"index.example.com"}
 	w.runtime.Spec.Sandbox.Connections = []omniav1alpha1.ConnectionBinding{{Role: "index", Connection: "index"}}
 	w.registry.Spec.Sandboxes[0].ClassRef.Name, w.registry.Spec.Sandboxes[0].ClassRef.Kind = "class", "SandboxClass"
+	v1alpha1.SetObjectDefaults_Connection(index)
 	w.others = append(w.others, class, index)
 	return w
 }
@@ -36,6 +37,8 @@ func TestAllow_CreatesOffersAndBinds(t *testing.T) {
 	for flags, want := range map[string]string{
 		"index.example.com Files.example.com": `{hosts: [files.example.com]}`,
 		"--internet":                          `{allPublicHosts: true}`,
+		"--transparent-network --tcp Index.example.com:22,db.example.com:22 --tcp db.example.com:22": `{
+			tcp: [{host: index.example.com, port: 22}, {host: db.example.com, port: 22}]}`,
 		"*.example.org --secret s --port 8443": `{hosts: ["*.example.org"], port: 8443,
 			credentials: [{type: Bearer, secretRef: {name: s, key: token}, hosts: ["*.example.org"]}]}`,
 		"git.example.com --secret s:key --username robot": `{hosts: [git.example.com],

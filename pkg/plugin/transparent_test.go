@@ -41,8 +41,6 @@ func TestInit_TransparentNetwork_IsOptIn_AndLeavesExistingObjectsAsTheyAre(t *te
 		assert.Equal(t, tt.class, strings.Contains(said, "transparentNetwork: true"), tt)
 		assert.Equal(t, tt.connection, strings.Contains(said, "transparent: true"), tt)
 	}
-	_, said := newWorld(t).run("init --transparent-network --allow a.example.com --port 8443")
-	assert.Contains(t, said, "Warning: sandboxes keep the proxy variables")
 }
 
 func TestAllow_TransparentNetwork_ConvertsTheClassAndItsConnectionToAllHosts(t *testing.T) {
@@ -71,5 +69,28 @@ func TestAllow_TransparentNetwork_ConvertsTheClassAndItsConnectionToAllHosts(t *
 		}
 		_, said := w.run("allow --transparent-network")
 		assert.Contains(t, said, "Nothing had to be changed")
+	}
+}
+
+func TestTCP_ThatWouldFailEveryAcquire_IsRefused_AndNothingIsWritten(t *testing.T) {
+	const transparent = " --transparent-network"
+	for command, want := range map[string]string{
+		"allow --tcp db.example.com:5432":                       "give --transparent-network",
+		"init --tcp db.example.com:5432":                        "give --transparent-network",
+		"allow --tcp index.example.com:443" + transparent:       "would bypass Connection index",
+		"init --internet --tcp a.example.com:443" + transparent: "would bypass Connection my-agent-internet",
+		"allow a.example.com --port 3128" + transparent:         "as plain TCP instead",
+		"allow --tcp db.example.com":                            "write a host name and a port",
+		"allow --tcp ssh://db.example.com:22":                   "write a host name and a port",
+		"allow --tcp db.example.com:65536":                      "from 1 to 65535",
+		"allow --tcp git@db.example.com:22":                     "write no address, scheme, user or port",
+		"allow --tcp *.example.com:22":                          "cannot be a wildcard",
+		"allow --tcp db.example.com:5432 --secret s":            "not to --internet or --tcp",
+	} {
+		w := withClass(t)
+		code, said := w.run(command)
+		assert.NotZero(t, code, command)
+		assert.Contains(t, said, want, command)
+		assert.Len(t, w.connections(), 1, command)
 	}
 }

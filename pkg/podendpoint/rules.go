@@ -75,7 +75,7 @@ func (e *Endpoint) rulesOf(ctx context.Context, boxes []*v1alpha1.Sandbox, revis
 		if s.DeletionTimestamp != nil || s.Status.Phase == v1alpha1.SandboxFailed {
 			continue
 		}
-		source := rules.Source{Sandbox: s.Name, Transparent: s.Spec.HasTransparentNetwork()}
+		source := rules.Source{Sandbox: s.Name, Transparent: s.Spec.Class.HasTransparentNetwork()}
 		if claim := s.Spec.ClaimRef; claim != nil && !reuse.Idle(s) && len(s.Status.PodIPs) > 0 {
 			source.Claim = claim.Name
 			source.Session = e.SessionOf(ctx, s.Namespace, claim.Name)

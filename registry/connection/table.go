@@ -3,6 +3,7 @@ package connection
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
@@ -39,7 +40,7 @@ func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Obj
 		if checked != nil {
 			ready = cmp.Or(ready, *checked)
 		}
-		return []any{c.Name, hosts(c), string(c.Spec.TLS), cmp.Or(strings.Join(credentials, ","), "<none>"), string(ready.Status), age, ready.Message}
+		return []any{c.Name, hosts(c), tlsMode(c), cmp.Or(strings.Join(credentials, ","), "<none>"), string(ready.Status), age, ready.Message}
 	})
 }
 
@@ -47,5 +48,16 @@ func hosts(c *sandbox.Connection) string {
 	if c.Spec.AllPublicHosts {
 		return "<all public>"
 	}
-	return printing.Some(c.Spec.Hosts)
+	all := slices.Clone(c.Spec.Hosts)
+	for _, endpoint := range c.Spec.TCP {
+		all = append(all, v1alpha1.TCPEndpoint(endpoint).String())
+	}
+	return printing.Some(all)
+}
+
+func tlsMode(c *sandbox.Connection) string {
+	if len(c.Spec.TCP) > 0 {
+		return "<none>"
+	}
+	return string(c.Spec.TLS)
 }

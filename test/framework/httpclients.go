@@ -15,9 +15,9 @@ const ClientsImage = "sandbox.omnia/http-clients:dev"
 var clientsSystem = image.System{
 	Reference: ClientsImage,
 	Packages: []string{
-		"bind9-dnsutils", "ca-certificates", "chromium", "curl", "default-jdk-headless", "haproxy", "nginx", "nmap",
-		"openssl", "php-cli", "php-curl", "python3", "python3-aiohttp", "python3-requests", "python3-urllib3", "sudo",
-		"wget",
+		"bind9-dnsutils", "ca-certificates", "chromium", "curl", "default-jdk-headless", "git", "haproxy", "nginx",
+		"nmap", "openssh-client", "openssh-server", "openssl", "php-cli", "php-curl", "postgresql", "python3",
+		"python3-aiohttp", "python3-requests", "python3-urllib3", "sudo", "wget",
 	},
 }
 

@@ -14,12 +14,15 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 	"github.com/altairalabs/omnia-sandboxes/test/doubles"
 )
@@ -39,7 +42,8 @@ type Tracker struct {
 	Forum *doubles.Forum
 	*http.Server
 
-	others sync.Map // of a host to the http.Handler that answers for it
+	outside Network
+	others  sync.Map // of a host to the http.Handler that answers for it
 
 	mu    sync.Mutex
 	heard []*http.Request
@@ -53,13 +57,13 @@ func (o *Outside) ServeTracker() (*Tracker, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &Tracker{CABundle: string(keys.PEM(authority.Certificate)), Forum: doubles.NewForum()}
+	t := &Tracker{CABundle: string(keys.PEM(authority.Certificate)), Forum: doubles.NewForum(), outside: Network(o.server.pid())}
 	t.Server = &http.Server{Handler: http.HandlerFunc(t.answer), ErrorLog: slog.NewLogLogger(slog.DiscardHandler, 0), TLSConfig: &tls.Config{
 		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 			return authority.Issue(hello.ServerName, time.Now())
 		},
 	}}
-	return t, Network(o.server.pid()).Within(func() error {
+	return t, t.outside.Within(func() error {
 		listener, err := net.Listen("tcp4", ":443")
 		if err == nil {
 			go func() { _ = t.ServeTLS(listener, "", "") }()
@@ -123,6 +127,19 @@ func (t *Tracker) answer(w http.ResponseWriter, r *http.Request) {
 
 // Handle has a handler answer for a host in the Tracker's place.
 func (t *Tracker) Handle(host string, handler http.Handler) { t.others.Store(host, handler) }
+
+// ServeTCP serves each connection to an address of the outside, until the test ends.
+func (t *Tracker) ServeTCP(test testing.TB, address string, serve func(*net.TCPConn)) {
+	var listener net.Listener
+	require.NoError(test, t.outside.Within(func() (err error) {
+		listener, err = net.Listen("tcp4", address)
+		return err
+	}))
+	test.Cleanup(func() { _ = listener.Close() })
+	go func() {
+		_ = canary.AcceptEach(listener, func(conn net.Conn) { go serve(conn.(*net.TCPConn)) })
+	}()
+}
 
 // Heard gives the requests that had this mark in their query.
 func (t *Tracker) Heard(mark string) []*http.Request {

@@ -129,14 +129,20 @@ func TestServersOwnAccount_WritesOnlyProxiesTheProbeAndItsKeys(t *testing.T) {
 		return hostobjects.PolicyProbe(framework.SystemNamespace, framework.ToolsImage, p.Server).Pod
 	}
 	dns := hostobjects.DNSProbe(framework.SystemNamespace, framework.ToolsImage, p.Server, nil)
-	for _, built := range []client.Object{p.Deployment(), p.Service(""), p.NetworkPolicy(), p.Budget(), probe(), dns.Pod, dns.Policy} {
+	ofHost := func(proxy string) client.Object {
+		return changed(p.Service(""), func(s *corev1.Service) { s.Name = proxy + "-15" })
+	}
+	for _, built := range []client.Object{
+		p.Deployment(), p.Service(""), ofHost(p.Egress.Proxy), p.NetworkPolicy(), p.Budget(), probe(), dns.Pod, dns.Policy,
+	} {
 		require.NoError(t, client.IgnoreAlreadyExists(server.Create(t.Context(), built)), "as the server builds it")
 	}
 	running := func(change func(*corev1.PodSpec)) client.Object {
 		return changed(p.Deployment(), func(d *appsv1.Deployment) { change(&d.Spec.Template.Spec) })
 	}
 	for forged, says := range map[client.Object]string{
-		asNew(p.Deployment()): "only the Deployment and the PodDisruptionBudget of an egress proxy",
+		ofHost("egress-bbbbbbbbbbbbb"): "may have no selector",
+		asNew(p.Deployment()):          "only the Deployment and the PodDisruptionBudget of an egress proxy",
 		changed(p.Budget(), func(b *policyv1.PodDisruptionBudget) { b.Spec.Selector = &metav1.LabelSelector{} }): "which select only its pods",
 		changed(p.Service(""), func(s *corev1.Service) { s.Spec.Selector = map[string]string{"app": "theirs"} }): "may have no selector",
 		changed(p.Deployment(), func(d *appsv1.Deployment) { d.Namespace = metav1.NamespaceSystem }):             "there are no sandboxes in kube-system",

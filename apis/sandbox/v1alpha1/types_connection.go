@@ -89,7 +89,7 @@ type BrowserSession struct {
 // ConnectionAccess is what a Connection allows.
 type ConnectionAccess struct {
 	// hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` matches every name below
-	// it. The field is required unless allPublicHosts is set.
+	// it. The field is required unless allPublicHosts or tcp is set.
 	// +optional
 	// +listType=atomic
 	// +k8s:maxItems=64
@@ -124,6 +124,21 @@ type ConnectionAccess struct {
 	// set.
 	// +optional
 	ClientCredentials ClientCredentials `json:"clientCredentials,omitempty"`
+	// tcp is an alternative to hosts that allows any protocol over TCP, such as SSH, to these hosts and ports (at most
+	// 16 for a sandbox). The proxy neither reads nor changes this traffic, so only env can be set with it. The
+	// sandbox's class must have a transparent network.
+	// +optional
+	// +listType=atomic
+	// +k8s:maxItems=16
+	TCP []TCPEndpoint `json:"tcp,omitempty"`
+}
+
+// TCPEndpoint is one port of one host.
+type TCPEndpoint struct {
+	// host is a DNS name in lower case, without a wildcard.
+	Host string `json:"host"`
+	// port is the port on the host.
+	Port int32 `json:"port"`
 }
 
 // TLSMode determines how much of a sandbox's traffic the egress proxy reads.

@@ -415,10 +415,11 @@ const (
 const (
 	StatusReasonConnectionNotFound  metav1.StatusReason = "ConnectionNotFound"  // 422: a bound Connection does not exist.
 	StatusReasonConnectionRequired  metav1.StatusReason = "ConnectionRequired"  // 422: the class requires a role that is not bound.
-	StatusReasonConnectionsConflict metav1.StatusReason = "ConnectionsConflict" // 409: two bound Connections name the same host, or give a variable different values.
+	StatusReasonConnectionsConflict metav1.StatusReason = "ConnectionsConflict" // 409: two bound Connections name the same host or give a variable different values, or all have more than 16 entries in tcp.
 	// 409: the class sets one of the Connection's variables, or uses the directory of HOME that the variable points into.
 	StatusReasonConnectionVariableReserved metav1.StatusReason = "ConnectionVariableReserved"
-	// 422: the role does not accept a browser session; for enrol, the Connection has no browserSession.
+	// 422: the role does not accept a browser session, or the class's network cannot carry the Connection; for enrol,
+	// the Connection has no browserSession.
 	StatusReasonConnectionKindNotAccepted metav1.StatusReason = "ConnectionKindNotAccepted"
 	StatusReasonNotEnrolled               metav1.StatusReason = "NotEnrolled"     // 409: nobody has signed in, or the session has ended.
 	StatusReasonUserNotVerified           metav1.StatusReason = "UserNotVerified" // 403: a perUser Connection or an enrolment needs a verified user, or the claim is another user's.

@@ -919,6 +919,11 @@ func (in Suspension) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in TCPEndpoint) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.TCPEndpoint"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in TemplateOrigin) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.TemplateOrigin"
 }

@@ -1779,6 +1779,35 @@ func Validate_ConnectionAccess(
 		errs = append(errs, fn(fldPath.Child("clientCredentials"), &obj.ClientCredentials, oldVal, oldObj != nil)...)
 	}
 
+	{ // field ConnectionAccess.TCP
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []TCPEndpoint,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 16).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *ConnectionAccess) []TCPEndpoint {
+				return oldObj.TCP
+			})
+		errs = append(errs, fn(fldPath.Child("tcp"), obj.TCP, oldVal, oldObj != nil)...)
+	}
+
 	return errs
 }
 

@@ -46,9 +46,13 @@ func ValidateConnectionUpdate(c, old *sandbox.Connection) field.ErrorList {
 func validateConnectionSpec(spec sandbox.ConnectionSpec) field.ErrorList {
 	at := field.NewPath("spec")
 	errs := validateCABundle(spec.CABundle, at.Child("caBundle"))
-	spec.CABundle = ""
-	if text, err := json.Marshal(spec); err != nil || len(text) > maxConnectionSpec {
+	withoutBundle := spec
+	withoutBundle.CABundle = ""
+	if text, err := json.Marshal(withoutBundle); err != nil || len(text) > maxConnectionSpec {
 		return append(errs, field.Forbidden(at, "must be at most 32 KiB, not counting its caBundle: split the Connection, or use patterns for hosts and paths"))
+	}
+	if len(spec.TCP) > 0 {
+		return validateTCP(&spec, at)
 	}
 	if spec.AllPublicHosts {
 		if conflicts := validateAllPublicHosts(&spec, at); len(conflicts) > 0 {
@@ -72,13 +76,20 @@ func validateConnectionSpec(spec sandbox.ConnectionSpec) field.ErrorList {
 	default:
 		errs = append(errs, validateCredentials(&spec, at.Child("credentials"))...)
 	}
-	for i, e := range spec.Env {
+	return slices.Concat(errs, validateHosts(spec.Hosts, at.Child("hosts")),
+		validateRequests(spec.Requests, at.Child("requests")), validateEnvOfConnection(spec.Env, at.Child("env")),
+		validateBrowserSession(&spec, at), validateTransparent(&spec, at.Child("transparent")))
+}
+
+func validateEnvOfConnection(env []sandbox.EnvVar, at *field.Path) field.ErrorList {
+	var errs field.ErrorList
+	for i, e := range env {
 		if e.Name == v1alpha1.JavaVariable || slices.Contains(v1alpha1.BundleVariables, e.Name) {
-			errs = append(errs, field.Forbidden(at.Child("env").Index(i).Child("name"), e.Name+" makes the sandbox trust its egress proxy: drop it, and use caBundle"))
+			errs = append(errs, field.Forbidden(at.Index(i).Child("name"),
+				e.Name+" makes the sandbox trust its egress proxy: drop it, and use caBundle"))
 		}
 	}
-	return slices.Concat(errs, validateHosts(spec.Hosts, at.Child("hosts")), validateRequests(spec.Requests, at.Child("requests")), validateEnv(spec.Env, at.Child("env")),
-		validateBrowserSession(&spec, at), validateTransparent(&spec, at.Child("transparent")))
+	return append(errs, validateEnv(env, at)...)
 }
 
 func validateTransparent(spec *sandbox.ConnectionSpec, at *field.Path) field.ErrorList {

@@ -49,6 +49,16 @@ func TestValidateConnection(t *testing.T) {
 		`hosts: [], allPublicHosts: true, transparent: true, clientCredentials: Remove`:    "transparent",
 		`hosts: [], allPublicHosts: true, transparent: true, requests: [{methods: [GET]}]`: "transparent",
 
+		`hosts: [], tcp: [{host: a.com, port: 22}, {host: a.com, port: 443}], env: [{name: PGUSER}]`: "",
+		`hosts: [], tcp: [{host: "*.a.com", port: 1}, {host: 10.0.0.1, port: 1}, {host: db.a.svc, port: 1}]`: `
+			tcp[0].host tcp[1].host tcp[2].host`,
+		`hosts: [], tcp: [{host: a.com}, {host: a.com, port: 65536}, {host: a.com, port: 1}, {host: a.com, port: 1}]`: `
+			tcp[0].port tcp[1].port tcp[3]`,
+		`tcp: [{host: a.com, port: 1}], allPublicHosts: true, transparent: true, browserSession: {}, perUser: true`: `
+			hosts allPublicHosts transparent browserSession perUser`,
+		`tcp: [{host: a.com, port: 1}], port: 1, requests: [{}], credentials: [{type: Bearer, REF}], caBundle: a`: `
+			hosts port requests credentials caBundle`,
+
 		`hosts: []`: "hosts",
 		`hosts: [A.example.com, "https://a.com", "a.com:443", 10.0.0.1, "a.*.com"]`: "hosts[0] hosts[1] hosts[2] hosts[3] hosts[4]",
 		`hosts: [kubernetes.default.svc, a.b.svc.cluster.local, "*.cluster.local"]`: "hosts[0] hosts[1] hosts[2]",

@@ -389,6 +389,12 @@ var schemaYAML = typed.YAMLObject(`types:
           elementType:
             namedType: omnia.sandbox.v1alpha1.RequestRule
           elementRelationship: atomic
+    - name: tcp
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.TCPEndpoint
+          elementRelationship: atomic
     - name: tls
       type:
         scalar: string
@@ -925,6 +931,12 @@ var schemaYAML = typed.YAMLObject(`types:
         list:
           elementType:
             namedType: omnia.sandbox.v1alpha1.RequestRule
+          elementRelationship: atomic
+    - name: tcp
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.TCPEndpoint
           elementRelationship: atomic
     - name: tls
       type:
@@ -2855,6 +2867,17 @@ var schemaYAML = typed.YAMLObject(`types:
     - name: failures
       type:
         scalar: numeric
+- name: omnia.sandbox.v1alpha1.TCPEndpoint
+  map:
+    fields:
+    - name: host
+      type:
+        scalar: string
+      default: ""
+    - name: port
+      type:
+        scalar: numeric
+      default: 0
 - name: omnia.sandbox.v1alpha1.TemplateOrigin
   map:
     fields:

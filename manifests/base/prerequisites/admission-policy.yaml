@@ -204,10 +204,13 @@ spec:
         && !has(variables.spec.volumeName) && !has(variables.spec.selector) && !has(variables.spec.dataSource) && !has(variables.spec.dataSourceRef)
       message: the only volume that the server may create is its namespace's workspace volume, and that is new and empty
       reason: Forbidden
+    # An egress proxy has a Service of its own name, and a numbered one for each host with plain TCP.
     - expression: >-
         variables.written != 'services'
         || variables.spec.type == 'ClusterIP' && variables.spec.?externalIPs.orValue([]).size() == 0
-        && (variables.spec.?selector.orValue({}).size() == 0 || variables.proxy && variables.spec.selector == variables.itself)
+        && (variables.spec.?selector.orValue({}).size() == 0
+          || variables.name.matches('^egress-[a-z2-7]{13}(-[0-9]{1,2})?$')
+          && variables.spec.selector == {'sandbox.omnia/uid': variables.name.substring(0, 20)})
       message: a sandbox's Service may have no selector, and no address outside of the cluster
       reason: Forbidden
     - expression: >-

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"net/netip"
 	"reflect"
 	"slices"
 	"time"
@@ -56,6 +58,9 @@ func (r *Reconciler) ensure(ctx context.Context, users []*v1alpha1.Sandbox) (err
 	if err := r.ensureService(ctx, p, users); err != nil {
 		return err
 	}
+	if p.HostAddresses, err = r.ensureHostServices(ctx, p); err != nil {
+		return err
+	}
 	if err := apply(ctx, r.Host, p.Deployment(), restoreDeployment); err != nil {
 		return err
 	}
@@ -79,6 +84,27 @@ func (r *Reconciler) ensureService(ctx context.Context, p *hostobjects.Proxy, us
 		return err
 	}
 	return apply(ctx, r.Host, p.Service(""), hostobjects.RestoreService)
+}
+
+// ensureHostServices returns the address of each host with plain TCP. Sandboxes get these addresses from the proxy with
+// each lookup, so a Service that was deleted may come back with another.
+func (r *Reconciler) ensureHostServices(ctx context.Context, p *hostobjects.Proxy) (map[string]netip.Addr, error) {
+	addresses := map[string]netip.Addr{}
+	services := p.HostServices()
+	for _, host := range slices.Sorted(maps.Keys(services)) {
+		service := services[host]
+		err := apply(ctx, r.Host, service, func(built, live *corev1.Service) {
+			hostobjects.RestoreService(built, live)
+			service = live
+		})
+		if err != nil {
+			return nil, err
+		}
+		if addresses[host], err = netip.ParseAddr(service.Spec.ClusterIP); err != nil {
+			return nil, fmt.Errorf("the Service %s has no cluster IP: delete it", client.ObjectKeyFromObject(service))
+		}
+	}
+	return addresses, nil
 }
 
 // restoreDeployment leaves what the API server and webhooks have added, and more replicas.
@@ -105,7 +131,8 @@ func apply[T any, P interface {
 	if err != nil {
 		return err
 	}
-	if hostobjects.ProxyOf(live) != key.Name && live.GetLabels()[v1alpha1.LabelEgressProxy] != key.Name {
+	proxy := hostobjects.ProxyOf(built)
+	if hostobjects.ProxyOf(live) != proxy && live.GetLabels()[v1alpha1.LabelEgressProxy] != proxy {
 		return fmt.Errorf("%s %s exists and does not belong to the proxy: delete it", reflect.TypeFor[T]().Name(), key)
 	}
 	before := live.DeepCopyObject().(client.Object)

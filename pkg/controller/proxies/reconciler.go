@@ -143,8 +143,12 @@ func (r *Reconciler) retire(ctx context.Context, key client.ObjectKey) (reconcil
 	if left := linger - r.Clock.Since(since.(time.Time)); useful && left > 0 {
 		return reconcile.Result{RequeueAfter: left}, nil
 	}
+	objects, err := r.objectsOf(ctx, key)
+	if err != nil {
+		return reconcile.Result{}, fmt.Errorf("reading the objects of egress proxy %s: %w", key, err)
+	}
 	// Its pods need their policy no longer: without Sandboxes, their rules allow nothing.
-	for _, object := range kinds() {
+	for _, object := range objects {
 		if err := r.delete(ctx, key, object); err != nil {
 			return reconcile.Result{}, fmt.Errorf("deleting the %T of egress proxy %s: %w", object, key, err)
 		}
@@ -153,9 +157,30 @@ func (r *Reconciler) retire(ctx context.Context, key client.ObjectKey) (reconcil
 	return reconcile.Result{}, nil
 }
 
+// objectsOf returns the objects with a proxy's name, and then the Services of its hosts.
+func (r *Reconciler) objectsOf(ctx context.Context, key client.ObjectKey) ([]client.Object, error) {
+	var objects []client.Object
+	for _, object := range kinds() {
+		if err := r.Host.Get(ctx, key, object); err == nil {
+			objects = append(objects, object)
+		} else if !apierrors.IsNotFound(err) {
+			return nil, err
+		}
+	}
+	var services corev1.ServiceList
+	ofProxy := client.MatchingLabels{v1alpha1.LabelSandboxUID: key.Name}
+	err := r.Host.List(ctx, &services, client.InNamespace(key.Namespace), ofProxy)
+	for _, service := range setup.Pointers(services.Items) {
+		if service.Name != key.Name {
+			objects = append(objects, service)
+		}
+	}
+	return objects, err
+}
+
 func (r *Reconciler) delete(ctx context.Context, key client.ObjectKey, object client.Object) error {
-	if err := r.Host.Get(ctx, key, object); err != nil || hostobjects.ProxyOf(object) != key.Name || object.GetDeletionTimestamp() != nil {
-		return client.IgnoreNotFound(err)
+	if hostobjects.ProxyOf(object) != key.Name || object.GetDeletionTimestamp() != nil {
+		return nil
 	}
 	if err := r.Confirm(ctx); err != nil {
 		return err

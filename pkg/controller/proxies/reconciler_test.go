@@ -3,6 +3,8 @@ package proxies
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -150,4 +152,31 @@ func TestProxy_ItsOnlySandboxSleeps_GoesUntilThatWakes(t *testing.T) {
 	assert.Contains(t, w.look(), "delete Deployment")
 	setuptest.Update(w.World, w.box.Name, &v1alpha1.Sandbox{}, func(s *v1alpha1.Sandbox) { s.Spec.OperatingMode = v1alpha1.OperatingRunning })
 	assert.Equal(t, creates, w.look())
+}
+
+func TestProxy_WithPlainTCP_KnowsTheServiceOfEachHost_UntilItIsDeleted(t *testing.T) {
+	w := newWorld(t)
+	setuptest.Update(w.World, w.box.Name, &v1alpha1.Sandbox{}, func(s *v1alpha1.Sandbox) {
+		s.Spec.Egress.Connections[0].TCP = []v1alpha1.TCPEndpoint{{Host: "db.example.com", Port: 5432}}
+	})
+	address := func() string {
+		service, deployment := &corev1.Service{}, &appsv1.Deployment{}
+		w.Read(w.name+"-0", service)
+		w.Read(w.name, deployment)
+		args := strings.Join(deployment.Spec.Template.Spec.Containers[0].Args, " ")
+		assert.Contains(t, args, `"service":"`+service.Spec.ClusterIP+":")
+		return service.Spec.ClusterIP
+	}
+	assert.Equal(t, slices.Insert(slices.Clone(creates), 1, "create Service"), w.look())
+	assert.Empty(t, w.look())
+	before := address()
+	w.Delete(w.name+"-0", &corev1.Service{})
+	assert.Equal(t, []string{"create Service", "patch Deployment"}, w.look())
+	assert.NotEqual(t, before, address())
+
+	w.Delete(w.box.Name, &v1alpha1.Sandbox{})
+	w.Delete("tracker", &v1alpha1.Connection{})
+	assert.Equal(t, []string{
+		"delete Deployment", "delete PodDisruptionBudget", "delete Service", "delete NetworkPolicy", "delete Service",
+	}, w.look())
 }

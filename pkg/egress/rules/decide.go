@@ -11,8 +11,8 @@ import (
 
 // Target is a host with its port. The port 0 stands for that of the host's Connection.
 type Target struct {
-	Host string
-	Port int
+	Host string `json:"host,omitempty"`
+	Port int    `json:"port"`
 }
 
 func (t Target) String() string {

@@ -44,7 +44,9 @@ func (s *Set) PassesThrough(from netip.Addr, c *Connection) bool {
 
 // AllowsAnyOf reports whether a Connection allows a host, or some of the hosts of a wildcard.
 func (s *Set) AllowsAnyOf(pattern string) bool {
+	matches := func(t Target) bool { return patterns.Covers([]string{pattern}, t.Host) }
 	return slices.ContainsFunc(s.Connections, func(c Connection) bool {
-		return c.covers(pattern) || len(patterns.Common(c.Hosts, []string{pattern})) > 0
+		byTLS := c.covers(pattern) || len(patterns.Common(c.Hosts, []string{pattern})) > 0
+		return byTLS || slices.ContainsFunc(c.TCP, matches)
 	})
 }

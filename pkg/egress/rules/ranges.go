@@ -11,7 +11,11 @@ import (
 )
 
 // Ranges say which addresses a proxy may dial: the public ones without Denied, and Allowed.
-type Ranges struct{ Allowed, Denied []netip.Prefix }
+type Ranges struct {
+	Allowed, Denied []netip.Prefix
+	// AllowedTCP takes the place of Allowed for plain TCP.
+	AllowedTCP []netip.Prefix
+}
 
 var (
 	// Public has all public addresses, and the Closed ones among them.
@@ -64,3 +68,6 @@ func (r Ranges) Control() func(network, address string, _ syscall.RawConn) error
 
 // OnlyPublic returns the ranges for a Connection that allows all public hosts. What is allowed for named hosts is denied to it.
 func (r Ranges) OnlyPublic() Ranges { return Ranges{Denied: slices.Concat(r.Denied, r.Allowed)} }
+
+// ForTCP returns the ranges for plain TCP. A range that was opened for HTTP may also have databases and SSH servers.
+func (r Ranges) ForTCP() Ranges { return Ranges{Allowed: r.AllowedTCP, Denied: r.Denied} }

@@ -60,7 +60,7 @@ type Source struct {
 	Transparent bool `json:"transparent,omitempty"`
 }
 
-// Connection is what one Connection allows. No two of a Set have a host in common.
+// Connection is what one Connection allows. No two of a Set have one of their Hosts in common.
 type Connection struct {
 	Name                  string   `json:"name"`
 	Generation            int64    `json:"generation"`
@@ -80,6 +80,8 @@ type Connection struct {
 	PlainHTTP bool `json:"plainHTTP,omitempty"`
 	// PassthroughUnlessListed is Passthrough for the TLS of sandboxes that no list of hosts restricts.
 	PassthroughUnlessListed bool `json:"passthroughUnlessListed,omitempty"`
+	// TCP may be reached with any protocol, in place of Hosts.
+	TCP []Target `json:"tcp,omitempty"`
 }
 
 // Request matches requests. An empty list matches all.

@@ -104,8 +104,12 @@ func requestsOf(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, log []byte) (
 // IsOpen reports whether this is the line that announces a request that has not ended.
 func (r request) IsOpen() bool { return r.Msg == "open" }
 
+// IsTCP reports whether this is the line of a connection with plain TCP.
+func (r request) IsTCP() bool { return r.Method == "TCP" && r.Path == "" }
+
 func (r request) ends(other request) bool {
-	return other.IsOpen() && other.Method == r.Method && other.Host == r.Host && other.Path == r.Path
+	sameTarget := other.Host == r.Host && other.Port == r.Port
+	return other.IsOpen() && sameTarget && other.Method == r.Method && other.Path == r.Path
 }
 
 // remedy returns the command that allows a refused host. The sandbox chose the host, and a person will paste the command into a shell, so
@@ -114,6 +118,9 @@ func (r request) remedy(claim *v1alpha1.SandboxClaim) string {
 	host := strings.ToLower(r.Host)
 	if r.Reason != string(rules.HostNotAllowed) || len(validation.IsDNS1123Subdomain(host)) > 0 || net.ParseIP(host) != nil {
 		return ""
+	}
+	if r.IsTCP() {
+		return allowCommand(claim, fmt.Sprintf("--tcp %s:%d", host, r.Port))
 	}
 	if r.Port != 0 {
 		host += fmt.Sprintf(" --port %d", r.Port)

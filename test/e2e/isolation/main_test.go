@@ -47,7 +47,10 @@ var shared struct {
 }
 
 func TestMain(m *testing.M) {
-	options := framework.ServerOptions{Storage: framework.EmbeddedEtcd, ExtraArgs: []string{"--mount-check-interval=5s", "--await-network-policy=Auto"}}
+	options := framework.ServerOptions{Storage: framework.EmbeddedEtcd, ExtraArgs: []string{
+		"--mount-check-interval=5s", "--await-network-policy=Auto",
+		"--egress-allowed-cidr=" + privateForTLS + "/32", "--egress-allowed-tcp-cidr=" + privateForTCP + "/32",
+	}}
 	code := framework.Main(m, options, func(c *framework.Cluster, servers *framework.Servers) {
 		shared.cluster, shared.servers, shared.prepared = c, servers, prepare(context.Background(), c)
 	})

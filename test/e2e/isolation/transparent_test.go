@@ -1,6 +1,7 @@
 package isolation
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -33,7 +34,7 @@ type transparent struct {
 	asked []string
 }
 
-// newTransparent binds some of the Connections tracker, which has a credential, and internet. Names that begin with
+// newTransparent binds some of the Connections tracker, which has a credential, internet and tcp. Names that begin with
 // private have a private address.
 func newTransparent(t *testing.T, roles ...string) *transparent {
 	w := newWorld(t, map[string]change{"tools": func(s *v1alpha1.SandboxClassSpec) {
@@ -46,7 +47,7 @@ func newTransparent(t *testing.T, roles ...string) *transparent {
 	all.Name = "internet"
 	all.Spec.ConnectionAccess = v1alpha1.ConnectionAccess{AllPublicHosts: true, Transparent: true}
 	all.Spec.Credentials = nil
-	w.Create(t, framework.TrackerSecret(w.namespace), named, all)
+	w.Create(t, framework.TrackerSecret(w.namespace), named, all, tcpConnection(w.namespace))
 
 	client := sandboxclient.New(w.agent.SandboxV1alpha1(), w.namespace)
 	client.DialTimeout = 0
@@ -63,7 +64,7 @@ func newTransparent(t *testing.T, roles ...string) *transparent {
 		if strings.HasPrefix(name, "private") {
 			return box.pod.Status.PodIP
 		}
-		return framework.PublicHost
+		return cmp.Or(privateHosts[strings.TrimSuffix(name, ".")], framework.PublicHost)
 	})
 	for i := range egress.Replicas {
 		get := func(context.Context) (string, error) { return egress.Via(i).Get("https://a" + dynamic + "/echo"), nil }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
@@ -25,6 +26,7 @@ const (
 // addresses are the names that exist. support_network.py has them too.
 var addresses = map[string]string{
 	"www.hosts.example.com.":     framework.PublicHost,
+	"db.hosts.example.com.":      framework.PublicHost,
 	"down.hosts.example.com.":    framework.DownHost,
 	"private.hosts.example.com.": "10.9.8.7",
 }
@@ -53,6 +55,7 @@ func TestNetwork(t *testing.T) {
 		"pools and reused pods":   passes(transparent+wildcard+"--reuse --pool 1", "test_names.ReuseTest"),
 		"a group":                 passes(transparent+internet+"--groups --snapshots", "test_members"),
 		"a Service":               reachesAService,
+		"other protocols":         reachesOtherProtocols,
 		"MCP":                     tellsOverMCP,
 	})
 }
@@ -80,12 +83,16 @@ func inits(e actor.Evaluator, flags string) {
 		e.Does(`kubectl patch -n $NS connection my-agent-internet --type=merge -p "$1"`, patch)
 	}
 	e.Creates("first", "")
-	name := e.RunsPython(`import support; print(support.pod_of(Sandbox.connect("my-agent", "first")))`)
-	pod, err := e.Kube.CoreV1().Pods(e.NS).Get(e.T.Context(), name, metav1.GetOptions{})
-	require.NoError(e.T, err)
-	egress, err := e.EgressOf(e.T.Context(), pod, "sandbox-tools")
+	egress, err := e.EgressOf(e.T.Context(), podOf(e, "first"), "sandbox-tools")
 	require.NoError(e.T, err)
 	egress.Resolves(e.T, func(name string) string { return addresses[name] })
+}
+
+func podOf(e actor.Evaluator, session string) *corev1.Pod {
+	name := e.RunsPython(`import support; print(support.pod_of(Sandbox.connect("my-agent", "` + session + `")))`)
+	pod, err := e.Kube.CoreV1().Pods(e.NS).Get(e.T.Context(), name, metav1.GetOptions{})
+	require.NoError(e.T, err)
+	return pod
 }
 
 func keepsOneAuthority(e actor.Evaluator) {

@@ -17,7 +17,7 @@ from .registry import Registries, Unreadable
 
 # The server's SandboxPlan. It is empty if the server cannot tell.
 Plan = Mapping[str, Any]
-_PROXY = Difference("proxy", "only HTTP and TLS reach the internet, through a proxy")
+_PROXY = Difference("proxy", "the internet is behind a proxy, which passes only HTTP, TLS and listed TCP ports")
 _VARIABLES = Difference("proxy-variables", "programs that ignore the proxy variables cannot reach the allowed hosts")
 _HOSTS_FILE = Difference("service-names", "services find each other neither by DNS nor by what hostname prints")
 _NAME_SERVER = Difference("name-server", "port 53 of 127.0.0.11 is taken, so no server can bind it on all addresses")

@@ -107,3 +107,16 @@ func (b *BoundConnectionApplyConfiguration) WithClientCredentials(value sandboxv
 	b.ConnectionAccessApplyConfiguration.ClientCredentials = &value
 	return b
 }
+
+// WithTCP adds the given value to the TCP field in the declarative configuration
+// and returns the receiver, so that objects can be build by chaining "With" function invocations.
+// If called multiple times, values provided by each call will be appended to the TCP field.
+func (b *BoundConnectionApplyConfiguration) WithTCP(values ...*TCPEndpointApplyConfiguration) *BoundConnectionApplyConfiguration {
+	for i := range values {
+		if values[i] == nil {
+			panic("nil value passed to WithTCP")
+		}
+		b.ConnectionAccessApplyConfiguration.TCP = append(b.ConnectionAccessApplyConfiguration.TCP, *values[i])
+	}
+	return b
+}

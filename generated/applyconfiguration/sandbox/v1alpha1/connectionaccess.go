@@ -15,7 +15,7 @@ import (
 // ConnectionAccess is what a Connection allows.
 type ConnectionAccessApplyConfiguration struct {
 	// hosts are the DNS names that may be reached (1 to 64), in lower case. A name that begins with `*.` matches every name below
-	// it. The field is required unless allPublicHosts is set.
+	// it. The field is required unless allPublicHosts or tcp is set.
 	Hosts []string `json:"hosts,omitempty"`
 	// allPublicHosts is an alternative to hosts that allows every DNS name with a public address, except the hosts that another
 	// Connection of the sandbox names. It cannot be combined with credentials, browserSession or tls: Passthrough.
@@ -37,6 +37,10 @@ type ConnectionAccessApplyConfiguration struct {
 	// credentials. The field has no effect with Passthrough. Defaults to Remove, or to Keep if browserSession or allPublicHosts is
 	// set.
 	ClientCredentials *sandboxv1alpha1.ClientCredentials `json:"clientCredentials,omitempty"`
+	// tcp is an alternative to hosts that allows any protocol over TCP, such as SSH, to these hosts and ports (at most
+	// 16 for a sandbox). The proxy neither reads nor changes this traffic, so only env can be set with it. The
+	// sandbox's class must have a transparent network.
+	TCP []TCPEndpointApplyConfiguration `json:"tcp,omitempty"`
 }
 
 // ConnectionAccessApplyConfiguration constructs a declarative configuration of the ConnectionAccess type for use with
@@ -105,5 +109,18 @@ func (b *ConnectionAccessApplyConfiguration) WithRequests(values ...*RequestRule
 // If called multiple times, the ClientCredentials field is set to the value of the last call.
 func (b *ConnectionAccessApplyConfiguration) WithClientCredentials(value sandboxv1alpha1.ClientCredentials) *ConnectionAccessApplyConfiguration {
 	b.ClientCredentials = &value
+	return b
+}
+
+// WithTCP adds the given value to the TCP field in the declarative configuration
+// and returns the receiver, so that objects can be build by chaining "With" function invocations.
+// If called multiple times, values provided by each call will be appended to the TCP field.
+func (b *ConnectionAccessApplyConfiguration) WithTCP(values ...*TCPEndpointApplyConfiguration) *ConnectionAccessApplyConfiguration {
+	for i := range values {
+		if values[i] == nil {
+			panic("nil value passed to WithTCP")
+		}
+		b.TCP = append(b.TCP, *values[i])
+	}
 	return b
 }

@@ -98,6 +98,19 @@ func (b *ConnectionSpecApplyConfiguration) WithClientCredentials(value sandboxv1
 	return b
 }
 
+// WithTCP adds the given value to the TCP field in the declarative configuration
+// and returns the receiver, so that objects can be build by chaining "With" function invocations.
+// If called multiple times, values provided by each call will be appended to the TCP field.
+func (b *ConnectionSpecApplyConfiguration) WithTCP(values ...*TCPEndpointApplyConfiguration) *ConnectionSpecApplyConfiguration {
+	for i := range values {
+		if values[i] == nil {
+			panic("nil value passed to WithTCP")
+		}
+		b.ConnectionAccessApplyConfiguration.TCP = append(b.ConnectionAccessApplyConfiguration.TCP, *values[i])
+	}
+	return b
+}
+
 // WithCredentials adds the given value to the Credentials field in the declarative configuration
 // and returns the receiver, so that objects can be build by chaining "With" function invocations.
 // If called multiple times, values provided by each call will be appended to the Credentials field.

@@ -42,8 +42,7 @@ type SandboxClassSpecApplyConfiguration struct {
 	Evaluations *bool `json:"evaluations,omitempty"`
 	// transparentNetwork lets programs reach the allowed hosts without proxy variables: the tool server is their name
 	// server, on port 53 of 127.0.0.11. With fullRoot, the system's certificate store trusts the egress proxy. It
-	// requires toolServer. A sandbox keeps the variables if it has a runtimeClassName without fullRoot, or a Connection
-	// whose port is not 443.
+	// requires toolServer. A sandbox keeps the variables if it has a runtimeClassName without fullRoot.
 	TransparentNetwork *bool `json:"transparentNetwork,omitempty"`
 	// allowedSettings lets a request choose another image or size. It requires toolServer.
 	AllowedSettings *AllowedSettingsApplyConfiguration `json:"allowedSettings,omitempty"`

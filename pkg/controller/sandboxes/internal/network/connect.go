@@ -15,7 +15,7 @@ import (
 // obstacle while the proxy does not run.
 func (r *Step) Connect(ctx context.Context, w *step.Work, pod *corev1.Pod) (lifecycle.Obstacle, error) {
 	obstacle, err := r.awaitNetwork(ctx, w, pod)
-	if w.Sandbox.Spec.HasTransparentNetwork() {
+	if w.Sandbox.Spec.Class.HasTransparentNetwork() {
 		hostobjects.ResolveNames(pod, w.Sandbox, w.Egress.Services, r.Network.ClusterDNS)
 	}
 	return obstacle, err

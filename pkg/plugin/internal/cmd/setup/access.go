@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -17,6 +17,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 )
 
 const (
@@ -32,6 +33,9 @@ type access struct {
 	secret, username, header string
 	port                     int32
 	caFile                   string
+	// tcp are the values of --tcp, and endpoints are the same after check.
+	tcp       []string
+	endpoints []v1alpha1.TCPEndpoint
 }
 
 func (a *access) addFlags(flags *pflag.FlagSet) {
@@ -45,19 +49,22 @@ func (a *access) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&a.header, "header", "",
 		"Send the credential as the value of this header instead, such as X-Api-Key")
 	flags.Int32Var(&a.port, "port", 0, "The TLS port of the hosts, if it is not 443")
+	flags.StringSliceVar(&a.tcp, "tcp", nil, "Allow plain TCP to `HOST:PORT`, for SSH, databases and other protocols. "+
+		"It needs a transparent network. Repeat the flag for each")
 	flags.StringVar(&a.caFile, "ca-file", "",
 		"A PEM file with the hosts' certificate authority, if they use a private one")
 }
 
 // check refuses flags that do not go together, and puts the hosts into their usual form.
-func (a *access) check() error {
+func (a *access) check() (err error) {
 	switch {
 	case a.secret == "" && a.username+a.header != "":
 		return errors.New("--username and --header say how a credential is sent: name its Secret with --secret")
 	case a.username != "" && a.header != "":
 		return errors.New("give either --username or --header")
 	case len(a.hosts) == 0 && a.hasSettings():
-		return errors.New("--secret, --port and --ca-file apply to named hosts: name at least one")
+		return errors.New("--secret, --port and --ca-file apply to named hosts, and not to --internet or --tcp: " +
+			"name at least one")
 	case a.port < 0 || a.port > 65535:
 		return fmt.Errorf("--port is %d: give one from 1 to 65535", a.port)
 	}
@@ -68,24 +75,53 @@ func (a *access) check() error {
 		}
 	}
 	a.hosts = hosts
+	a.endpoints, err = parseEndpoints(a.tcp)
+	return err
+}
+
+// parseEndpoints reads the values of --tcp. The server's validation checks their hosts.
+func parseEndpoints(values []string) ([]v1alpha1.TCPEndpoint, error) {
+	var out []v1alpha1.TCPEndpoint
+	for _, value := range values {
+		host, digits, _ := strings.Cut(strings.TrimSpace(value), ":")
+		port, err := strconv.ParseUint(digits, 10, 16)
+		if err != nil || port == 0 {
+			return nil, fmt.Errorf("--tcp is %q: write a host name and a port from 1 to 65535, "+
+				"such as git.example.com:22", value)
+		}
+		endpoint := v1alpha1.TCPEndpoint{Host: strings.ToLower(host), Port: int32(port)}
+		if !slices.Contains(out, endpoint) {
+			out = append(out, endpoint)
+		}
+	}
+	return out, nil
+}
+
+// checkTogether refuses the Connections of a class if they would make every acquire fail.
+func checkTogether(class *v1alpha1.SandboxClassSpec, bound, wanted []*v1alpha1.Connection) error {
+	all := slices.DeleteFunc(slices.Clone(bound), func(other *v1alpha1.Connection) bool {
+		return slices.ContainsFunc(wanted, func(c *v1alpha1.Connection) bool { return c.Name == other.Name })
+	})
+	for _, c := range wanted {
+		c = defaulted(c)
+		if refusal := connections.Conflict(all, c); refusal != nil {
+			return errors.New(refusal.Message)
+		}
+		all = append(all, c)
+	}
+	if refusal := connections.CheckNetwork(class, all); refusal != nil {
+		return errors.New(refusal.Message)
+	}
 	return nil
 }
 
-// warnOfOtherPorts prints a warning for each Connection whose port rules out a transparent network.
-func (a *access) warnOfOtherPorts(to io.Writer, all []*v1alpha1.Connection) {
-	for _, c := range all {
-		if port := defaulted(c).Spec.Port; a.transparent && port != v1alpha1.HTTPSPort {
-			fmt.Fprintf(to, "Warning: sandboxes keep the proxy variables, because Connection %s has the port %d.\n",
-				c.Name, port)
-		}
-	}
-}
+func (a *access) allowsAny() bool { return a.internet || len(a.hosts)+len(a.tcp) > 0 }
 
 func (a *access) hasSettings() bool { return a.secret != "" || a.port != 0 || a.caFile != "" }
 
-// connections returns one Connection for the hosts and one for all public hosts, as far as they were asked for. Their
-// names begin with the runtime's, so that no other runtime gets a credential by accident. name, unless it is empty, is
-// that of the first.
+// connections returns one Connection each for the hosts, for plain TCP and for all public hosts, as far as they were
+// asked for. Their names begin with the runtime's, so that no other runtime gets a credential by accident. name, unless
+// it is empty, is that of the first.
 func (a *access) connections(runtime, name string) ([]*v1alpha1.Connection, error) {
 	var out []*v1alpha1.Connection
 	add := func(suffix string, spec v1alpha1.ConnectionSpec) {
@@ -100,6 +136,11 @@ func (a *access) connections(runtime, name string) ([]*v1alpha1.Connection, erro
 			return nil, err
 		}
 		add(strings.Replace(a.hosts[0], patterns.Wildcard, "any.", 1), spec)
+	}
+	if len(a.endpoints) > 0 {
+		first := a.endpoints[0]
+		plain := v1alpha1.ConnectionAccess{TCP: a.endpoints}
+		add(fmt.Sprintf("%s-%d", first.Host, first.Port), v1alpha1.ConnectionSpec{ConnectionAccess: plain})
 	}
 	if a.internet {
 		all := v1alpha1.ConnectionAccess{AllPublicHosts: true, Transparent: a.transparent}

@@ -48,6 +48,7 @@ func NewAllowCommand(f *cli.Factory) *cobra.Command {
 			"so that it applies to only one of them.",
 		Example: "  kubectl sandbox allow packages.example.com files.example.com\n" +
 			"  kubectl sandbox allow git.example.com --secret git-token --username robot\n" +
+			"  kubectl sandbox allow --tcp git.example.com:22 --tcp db.example.com:5432\n" +
 			"  kubectl sandbox allow --internet\n" +
 			"  kubectl sandbox allow --transparent-network",
 		Args: cli.Arguments(0, math.MaxInt),
@@ -68,8 +69,8 @@ func (o *allowOptions) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	converts := o.transparent
-	if len(o.hosts) == 0 && !o.internet && !converts {
-		return errors.New("write it as: kubectl sandbox allow HOST..., or give --internet")
+	if !o.allowsAny() && !converts {
+		return errors.New("write it as: kubectl sandbox allow HOST..., or give --internet or --tcp")
 	}
 	g, err := o.grantOf(ctx)
 	if err != nil {
@@ -83,7 +84,11 @@ func (o *allowOptions) run(cmd *cobra.Command, args []string) error {
 	if err != nil || len(wanted) == 0 && !converts {
 		return err
 	}
-	o.warnOfOtherPorts(o.ErrOut, slices.Concat(g.bound, wanted))
+	class := *g.spec
+	class.TransparentNetwork = class.TransparentNetwork || converts
+	if err := checkTogether(&class, g.bound, wanted); err != nil {
+		return err
+	}
 	var changes []change
 	for _, c := range wanted {
 		c.Namespace = o.cluster.Namespace
@@ -192,6 +197,13 @@ func (o *allowOptions) dropAllowed(bound []*v1alpha1.Connection) {
 			}
 			return allowed
 		})
+		o.endpoints = slices.DeleteFunc(o.endpoints, func(endpoint v1alpha1.TCPEndpoint) bool {
+			allowed := slices.Contains(c.Spec.TCP, endpoint)
+			if allowed {
+				fmt.Fprintf(o.Out, "Connection %s already allows %s\n", c.Name, endpoint)
+			}
+			return allowed
+		})
 	}
 }
 
@@ -230,12 +242,6 @@ func (g *grant) bind(wanted []*v1alpha1.Connection) ([]change, error) {
 	existing := slices.Concat(g.runtime.Spec.Sandbox.Connections, g.declared.Connections)
 	var offered, unbound []string
 	for _, c := range wanted {
-		others := slices.DeleteFunc(slices.Clone(g.bound), func(other *v1alpha1.Connection) bool {
-			return other.Name == c.Name
-		})
-		if refusal := connections.Conflict(others, c); refusal != nil {
-			return nil, errors.New(refusal.Message)
-		}
 		isItsRole := func(role v1alpha1.ClassConnection) bool { return role.Role == c.Name }
 		if !slices.ContainsFunc(g.spec.Connections, isItsRole) {
 			g.spec.Connections = append(g.spec.Connections, v1alpha1.ClassConnection{Role: c.Name})

@@ -311,7 +311,10 @@ func (o *initOptions) run(cmd *cobra.Command, args []string) error {
 	if err := o.followExisting(cmd.Context(), cmd.Flags()); err != nil {
 		return err
 	}
-	o.access.warnOfOtherPorts(o.ErrOut, o.Connections)
+	network := &v1alpha1.SandboxClassSpec{TransparentNetwork: o.access.transparent}
+	if err := checkTogether(network, nil, o.Connections); err != nil {
+		return err
+	}
 	if o.FullRoot {
 		if err := o.prepareFullRoot(cmd.Context()); err != nil {
 			return err

@@ -26,10 +26,10 @@ func (o *initOptions) addEvaluationsFlags(flags *pflag.FlagSet) {
 
 // completeEvaluations sets what --evaluations implies, unless other flags have.
 func (o *initOptions) completeEvaluations(flags *pflag.FlagSet) error {
-	hasNetwork := o.access.internet || len(o.access.hosts) > 0
+	hasNetwork := o.access.allowsAny()
 	switch {
 	case o.noNetwork && hasNetwork:
-		return errors.New("--no-network cannot be combined with --internet or --allow: give one of them")
+		return errors.New("--no-network cannot be combined with --internet, --allow or --tcp: give one of them")
 	case !o.Evaluations:
 		return nil
 	case !o.noNetwork && !hasNetwork:

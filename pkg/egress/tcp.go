@@ -1,0 +1,97 @@
+package egress
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
+)
+
+const (
+	// tcpMethod is the method in the audit line of plain TCP.
+	tcpMethod = "TCP"
+	// tcpIdleTimeout is long, because shells and database sessions are silent for hours. Keep-alives find a dead peer.
+	tcpIdleTimeout = 24 * time.Hour
+	// drainTimeout lets a peer's last message through after that peer has reset its connection.
+	drainTimeout = time.Second
+)
+
+// The arguments of SetLinger with which closing a connection resets it, or ends it gracefully.
+const resetOnClose, finishOnClose = 0, -1
+
+// serveTCP serves a connection with plain TCP. The proxy cannot speak its protocol, so a refusal, a failure and a
+// revocation all reset it. After a graceful end, a program would take a part of the data for the whole.
+func (p *Proxy) serveTCP(c *client, target rules.Target) {
+	setLinger(resetOnClose, c.Conn)
+	e := p.begin(c, tcpMethod)
+	e.host = target.Host
+	e.port = target.Port
+	if err := p.openTCP(c, target, e); err != nil {
+		e.refused(err)
+	}
+	_ = c.Close()
+	p.record(e)
+}
+
+func (p *Proxy) openTCP(c *client, target rules.Target, e *entry) (err error) {
+	if err := p.admit(c); err != nil {
+		return err
+	}
+	if e.source, err = p.rules.awaitSource(c.open, c.address, activeSource); err != nil {
+		return err
+	}
+	if _, err := p.decide((*rules.Set).TCPConnection, target, e); err != nil {
+		return err
+	}
+	allowed := p.rules.while(c.open, hold{client: c, target: target, tcp: true})
+	context.AfterFunc(allowed, func() { _ = c.Close() })
+	defer p.announce(e).Stop()
+	host, err := p.dialTunnel(allowed, e, func() (net.Conn, error) {
+		return dialRooted(allowed, p.DialTCP, target.String())
+	})
+	if err != nil {
+		return err
+	}
+	setLinger(resetOnClose, host)
+	c.closeWhenIdle(tcpIdleTimeout)
+	p.awaitedTunnels.Add(1)
+	defer p.awaitedTunnels.Add(-1)
+	if relay(c, host) == nil {
+		setLinger(finishOnClose, c.Conn, host)
+	}
+	e.status = http.StatusOK
+	e.refusal = refusalIn(allowed)
+	return nil
+}
+
+// relay copies bytes until both directions have ended. Either peer may end its direction and go on reading.
+func relay(c *client, host net.Conn) error {
+	copyTo := func(to io.Writer, socket net.Conn, from io.Reader) error {
+		_, err := io.Copy(to, from)
+		if err == nil {
+			err = closeWrite(socket)
+		}
+		if err != nil {
+			deadline := time.Now().Add(drainTimeout)
+			_ = c.SetDeadline(deadline) // it fails only for a connection that is closed
+			_ = host.SetDeadline(deadline)
+		}
+		return err
+	}
+	sent := make(chan error, 1)
+	go func() { sent <- copyTo(host, host, c) }()
+	receiveErr := copyTo(c, c.Conn, host)
+	return errors.Join(receiveErr, <-sent)
+}
+
+func setLinger(seconds int, conns ...net.Conn) {
+	for _, conn := range conns {
+		if tcp, ok := conn.(*net.TCPConn); ok {
+			_ = tcp.SetLinger(seconds) // it fails only for a connection that is closed
+		}
+	}
+}
