@@ -1736,7 +1736,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BoundConnection(ref common.Ref
 					},
 					"allPublicHosts": {
 						SchemaProps: spec.SchemaProps{
-							Description: "allPublicHosts is an alternative to hosts that allows every DNS name with a public address, except the hosts that another Connection of the sandbox names. It cannot be combined with credentials, browserSession or tls: Passthrough.",
+							Description: "allPublicHosts is an alternative to hosts that allows every DNS name with a public address, except the hosts that another Connection of the sandbox has in its hosts. It cannot be combined with credentials, browserSession or tls: Passthrough.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -3300,7 +3300,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionAccess(ref common.Re
 					},
 					"allPublicHosts": {
 						SchemaProps: spec.SchemaProps{
-							Description: "allPublicHosts is an alternative to hosts that allows every DNS name with a public address, except the hosts that another Connection of the sandbox names. It cannot be combined with credentials, browserSession or tls: Passthrough.",
+							Description: "allPublicHosts is an alternative to hosts that allows every DNS name with a public address, except the hosts that another Connection of the sandbox has in its hosts. It cannot be combined with credentials, browserSession or tls: Passthrough.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -3668,7 +3668,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref common.Refe
 					},
 					"allPublicHosts": {
 						SchemaProps: spec.SchemaProps{
-							Description: "allPublicHosts is an alternative to hosts that allows every DNS name with a public address, except the hosts that another Connection of the sandbox names. It cannot be combined with credentials, browserSession or tls: Passthrough.",
+							Description: "allPublicHosts is an alternative to hosts that allows every DNS name with a public address, except the hosts that another Connection of the sandbox has in its hosts. It cannot be combined with credentials, browserSession or tls: Passthrough.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -8735,7 +8735,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPlan(ref common.Referen
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "hosts are the hosts of its Connections.",
+							Description: "hosts are the hosts that its Connections allow for HTTP and TLS.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{

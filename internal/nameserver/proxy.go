@@ -76,13 +76,18 @@ func (p *proxyClient) await(ctx context.Context, service string) (none netip.Add
 	if err != nil {
 		return none, err
 	}
-	_, reached := p.reached.Load(address)
-	for !reached && ctx.Err() == nil {
-		reached = canary.At(service).Reached()
+	var port canary.Port = func(attempt context.Context) bool {
+		accepts := canary.At(service)(attempt)
+		if accepts {
+			p.reached.Store(address, nil)
+		}
+		return accepts
 	}
-	if !reached {
-		return none, ctx.Err()
+	for ctx.Err() == nil {
+		if _, reached := p.reached.Load(address); reached {
+			return address.Addr(), nil
+		}
+		port.AwaitOpen()
 	}
-	p.reached.Store(address, nil)
-	return address.Addr(), nil
+	return none, ctx.Err()
 }

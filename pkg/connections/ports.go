@@ -83,6 +83,17 @@ func TCPEndpoints(egress *v1alpha1.SandboxEgress) []v1alpha1.TCPEndpoint {
 	return out
 }
 
+// HostsWithTCP returns Hosts, and the hosts of plain TCP.
+func HostsWithTCP(egress *v1alpha1.SandboxEgress) []string {
+	out := Hosts(egress)
+	for _, endpoint := range TCPEndpoints(egress) {
+		if !slices.Contains(out, endpoint.Host) {
+			out = append(out, endpoint.Host)
+		}
+	}
+	return out
+}
+
 // allowedTCP returns the endpoints that a Connection had when it was bound and still has, except those that one of the
 // sandbox's Connections has begun to handle since.
 func allowedTCP(then, now []v1alpha1.TCPEndpoint, live []*v1alpha1.Connection) []rules.Target {

@@ -67,7 +67,7 @@ func TestRules_PlainTCP_OnlyNarrows_AndLeavesTheOtherPorts(t *testing.T) {
 	allHosts(w.a)
 	egress, refusal := w.bind()
 	require.Nil(t, refusal)
-	assert.Equal(t, []string{"a.example.com"}, Hosts(egress))
+	assert.Equal(t, []string{"a.example.com"}, HostsWithTCP(egress))
 	allowed := func() (ports []int) {
 		set := rules.Set{Connections: Rules(egress, w.find)}
 		_, err := set.Connection(rules.Target{Host: "a.example.com", Port: 443})

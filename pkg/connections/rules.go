@@ -15,15 +15,13 @@ import (
 // Rules gives what a proxy allows now: what its Connections allowed when they were bound, and still allow. The credentials are those that they name now.
 func Rules(egress *v1alpha1.SandboxEgress, find Finder) []rules.Connection {
 	var out []rules.Connection
-	var named []string
 	var live []*v1alpha1.Connection
 	boundTCP := map[string][]v1alpha1.TCPEndpoint{}
+	named := Hosts(egress) // also those of a Connection that is gone, or else deleting it would lift its rules
 	for _, bound := range egress.Connections {
-		// Also those of a Connection that is gone, or else deleting it would lift its rules.
-		named = append(named, bound.Hosts...)
-		boundTCP[bound.Name] = bound.TCP
 		if c := find.live(bound.Name); c != nil && c.UID == bound.UID {
 			live = append(live, c)
+			boundTCP[c.Name] = bound.TCP
 			out = append(out, narrowed(&bound.ConnectionAccess, c))
 			if !bound.AllPublicHosts {
 				named = append(named, c.Spec.Hosts...)
@@ -84,16 +82,11 @@ func requests(list []v1alpha1.RequestRule) []rules.Request {
 	return out
 }
 
-// Hosts returns the hosts that the bound Connections name, for plain TCP too.
+// Hosts returns the hosts of all bound Connections, without those of plain TCP.
 func Hosts(egress *v1alpha1.SandboxEgress) []string {
 	var out []string
 	for _, bound := range egress.Connections {
 		out = append(out, bound.Hosts...)
-	}
-	for _, endpoint := range TCPEndpoints(egress) {
-		if !slices.Contains(out, endpoint.Host) {
-			out = append(out, endpoint.Host)
-		}
 	}
 	return out
 }

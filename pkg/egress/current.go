@@ -28,7 +28,7 @@ type hold struct {
 	target rules.Target
 	// unread is true for a tunnel whose TLS is passed through.
 	unread bool
-	// tcp is true for plain TCP, which needs no still.
+	// tcp is true for plain TCP. The function below is then not used.
 	tcp bool
 	// still refuses it if the target's Connection has changed in a way that matters.
 	still func(*rules.Connection) error

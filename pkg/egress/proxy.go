@@ -44,7 +44,7 @@ type Config struct {
 	// Dial opens the connections to hosts, and refuses the addresses that are not allowed. DialPublic does so for a Connection that allows
 	// all public hosts, and DialTCP for plain TCP.
 	Dial, DialPublic, DialTCP DialFunc
-	// Lookup, LookupPublic and LookupTCP allow the same addresses as these.
+	// Each lookup accepts the addresses that the DialFunc with the same suffix does.
 	Lookup, LookupPublic, LookupTCP LookupFunc
 	Listeners                       []rules.Listener
 	Audit                           *slog.Logger

@@ -2,8 +2,6 @@ package egress
 
 import (
 	"context"
-	"errors"
-	"io"
 	"net"
 	"net/http"
 	"time"
@@ -16,8 +14,6 @@ const (
 	tcpMethod = "TCP"
 	// tcpIdleTimeout is long, because shells and database sessions are silent for hours. Keep-alives find a dead peer.
 	tcpIdleTimeout = 24 * time.Hour
-	// drainTimeout lets a peer's last message through after that peer has reset its connection.
-	drainTimeout = time.Second
 )
 
 // The arguments of SetLinger with which closing a connection resets it, or ends it gracefully.
@@ -60,32 +56,12 @@ func (p *Proxy) openTCP(c *client, target rules.Target, e *entry) (err error) {
 	c.closeWhenIdle(tcpIdleTimeout)
 	p.awaitedTunnels.Add(1)
 	defer p.awaitedTunnels.Add(-1)
-	if relay(c, host) == nil {
+	if relay(&peer{Conn: c, socket: c.Conn}, &peer{Conn: host, socket: host}) == nil {
 		setLinger(finishOnClose, c.Conn, host)
 	}
 	e.status = http.StatusOK
 	e.refusal = refusalIn(allowed)
 	return nil
-}
-
-// relay copies bytes until both directions have ended. Either peer may end its direction and go on reading.
-func relay(c *client, host net.Conn) error {
-	copyTo := func(to io.Writer, socket net.Conn, from io.Reader) error {
-		_, err := io.Copy(to, from)
-		if err == nil {
-			err = closeWrite(socket)
-		}
-		if err != nil {
-			deadline := time.Now().Add(drainTimeout)
-			_ = c.SetDeadline(deadline) // it fails only for a connection that is closed
-			_ = host.SetDeadline(deadline)
-		}
-		return err
-	}
-	sent := make(chan error, 1)
-	go func() { sent <- copyTo(host, host, c) }()
-	receiveErr := copyTo(c, c.Conn, host)
-	return errors.Join(receiveErr, <-sent)
 }
 
 func setLinger(seconds int, conns ...net.Conn) {

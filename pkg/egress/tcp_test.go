@@ -138,6 +138,27 @@ func TestTCP_APeerResets_TheOtherGetsItsLastMessageAndAReset(t *testing.T) {
 	}
 }
 
+func TestRelay_AWriteHasTakenTheReset_TheEOFIsNotPassedOn(t *testing.T) {
+	w := newTCPWorld(t)
+	pair := func() (near *peer, far net.Conn) {
+		far, err := net.Dial("tcp", w.host.Addr().String())
+		require.NoError(t, err)
+		conn, err := w.host.Accept()
+		require.NoError(t, err)
+		t.Cleanup(func() { _, _ = conn.Close(), far.Close() })
+		return &peer{Conn: conn, socket: conn}, far
+	}
+	host, resets := pair()
+	sandbox, _ := pair()
+	setLinger(resetOnClose, resets)
+	require.NoError(t, resets.Close())
+	for err := error(nil); err == nil; {
+		_, err = host.Write([]byte("more"))
+	}
+	assert.ErrorIs(t, host.copyTo(sandbox), syscall.ECONNRESET)
+	assert.False(t, sandbox.halfClosed.Load())
+}
+
 func TestTCP_NoLongerAllowed_IsResetAtBothEnds_AndThenRefused(t *testing.T) {
 	for reason, change := range map[rules.Reason]func(*rules.Set){
 		rules.HostNotAllowed: withoutTCP, rules.HostNotListed: listsOnlyAPI,

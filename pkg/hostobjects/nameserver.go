@@ -67,7 +67,7 @@ func ResolveNames(pod *corev1.Pod, s *v1alpha1.Sandbox, services map[types.Names
 	flags := []string{"--name-server", "--cluster-domain=" + domain}
 	var proxied []string
 	if s.Spec.Egress != nil {
-		proxied = connections.Hosts(s.Spec.Egress)
+		proxied = connections.HostsWithTCP(s.Spec.Egress)
 		flags = append(flags, "--name-proxy="+hostPort(s.Status.EgressAddress, rules.ProxyPort))
 		mountPolicies(pod, s)
 	}

@@ -47,7 +47,7 @@ func (e *Endpoint) authority(w http.ResponseWriter, _ *http.Request, pod caller)
 	})
 	answer := rules.Authority{Name: pod.proxy, AllDomains: connections.AllowsAllHosts(egress)}
 	answer.Key, _ = ring[max(trusted, 0)].ProxyKey(pod.proxy).Bytes() // it fails only for other curves
-	for _, host := range connections.Hosts(egress) {
+	for _, host := range connections.HostsWithTCP(egress) {           // an authority needs at least one domain
 		answer.Domains = append(answer.Domains, strings.TrimPrefix(host, patterns.Wildcard))
 	}
 	writeJSON(w, answer)

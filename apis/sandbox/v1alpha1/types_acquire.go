@@ -230,7 +230,7 @@ type SandboxPlan struct {
 	// workingDir is the class's workingDir.
 	// +optional
 	WorkingDir string `json:"workingDir,omitempty"`
-	// hosts are the hosts of its Connections.
+	// hosts are the hosts that its Connections allow for HTTP and TLS.
 	// +optional
 	// +listType=atomic
 	Hosts []string `json:"hosts,omitempty"`

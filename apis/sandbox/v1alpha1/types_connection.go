@@ -95,7 +95,8 @@ type ConnectionAccess struct {
 	// +k8s:maxItems=64
 	Hosts []string `json:"hosts,omitempty"`
 	// allPublicHosts is an alternative to hosts that allows every DNS name with a public address, except the hosts that another
-	// Connection of the sandbox names. It cannot be combined with credentials, browserSession or tls: Passthrough.
+	// Connection of the sandbox has in its hosts. It cannot be combined with credentials, browserSession or
+	// tls: Passthrough.
 	// +optional
 	AllPublicHosts bool `json:"allPublicHosts,omitempty"`
 	// transparent has the proxy change as little as it can. It passes TLS through, unless the sandbox has a list of

@@ -413,9 +413,11 @@ const (
 
 // Reasons of an acquire whose Connections are refused. A waiting claim fails with the same reasons.
 const (
-	StatusReasonConnectionNotFound  metav1.StatusReason = "ConnectionNotFound"  // 422: a bound Connection does not exist.
-	StatusReasonConnectionRequired  metav1.StatusReason = "ConnectionRequired"  // 422: the class requires a role that is not bound.
-	StatusReasonConnectionsConflict metav1.StatusReason = "ConnectionsConflict" // 409: two bound Connections name the same host or give a variable different values, or all have more than 16 entries in tcp.
+	StatusReasonConnectionNotFound metav1.StatusReason = "ConnectionNotFound" // 422: a bound Connection does not exist.
+	StatusReasonConnectionRequired metav1.StatusReason = "ConnectionRequired" // 422: the class requires a role that is not bound.
+	// 409: two bound Connections name the same host or give a variable different values, or the Connections together
+	// have more than 16 entries in tcp.
+	StatusReasonConnectionsConflict metav1.StatusReason = "ConnectionsConflict"
 	// 409: the class sets one of the Connection's variables, or uses the directory of HOME that the variable points into.
 	StatusReasonConnectionVariableReserved metav1.StatusReason = "ConnectionVariableReserved"
 	// 422: the role does not accept a browser session, or the class's network cannot carry the Connection; for enrol,

@@ -59,7 +59,8 @@ func validateConnectionSpec(spec sandbox.ConnectionSpec) field.ErrorList {
 			return append(errs, conflicts...)
 		}
 	} else if len(spec.Hosts) == 0 {
-		errs = append(errs, field.Required(at.Child("hosts"), "name at least one host, such as api.example.com, or set allPublicHosts"))
+		errs = append(errs, field.Required(at.Child("hosts"),
+			"name at least one host, such as api.example.com, or set allPublicHosts or tcp"))
 	}
 	const unread = "cannot be set with tls: Passthrough, because the proxy then cannot read requests: drop one of the two"
 	if spec.TLS == sandbox.TLSPassthrough && len(spec.Requests) > 0 {

@@ -42,6 +42,10 @@ func validateTCP(spec *sandbox.ConnectionSpec, at *field.Path) field.ErrorList {
 	forbid("caBundle", spec.CABundle != "")
 	forbid("browserSession", spec.BrowserSession != nil)
 	forbid("perUser", spec.PerUser)
+	if !spec.AllPublicHosts && spec.BrowserSession == nil { // these two change the defaults
+		forbid("tls", spec.TLS == sandbox.TLSPassthrough)
+		forbid("clientCredentials", spec.ClientCredentials == sandbox.ClientCredentialsKeep)
+	}
 	return errs
 }
 

@@ -58,6 +58,7 @@ func TestValidateConnection(t *testing.T) {
 			hosts allPublicHosts transparent browserSession perUser`,
 		`tcp: [{host: a.com, port: 1}], port: 1, requests: [{}], credentials: [{type: Bearer, REF}], caBundle: a`: `
 			hosts port requests credentials caBundle`,
+		`hosts: [], tcp: [{host: a.com, port: 1}], tls: Passthrough, clientCredentials: Keep`: "tls clientCredentials",
 
 		`hosts: []`: "hosts",
 		`hosts: [A.example.com, "https://a.com", "a.com:443", 10.0.0.1, "a.*.com"]`: "hosts[0] hosts[1] hosts[2] hosts[3] hosts[4]",

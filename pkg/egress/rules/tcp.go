@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// ServiceHeader is in the response to a lookup of a host with plain TCP, and has the Service of its Listeners.
+// ServiceHeader has the address of a host's own Service, in the response to a lookup of a host with plain TCP.
 const ServiceHeader = "Omnia-Egress-Service"
 
 // Listener is a further port of a proxy. A program that knows of no proxy does not say which port it has connected

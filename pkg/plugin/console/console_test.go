@@ -178,6 +178,8 @@ func TestReached_OnlyOwnRequests_AndNoCommandFromAHostileHost(t *testing.T) {
 		commands = append(commands, r.remedy(claim))
 	}
 	assert.Equal(t, []string{"kubectl sandbox allow git.example.com -n agents --runtime my-agent --sandbox shell", "", "", "", ""}, commands)
+	plain := request{Method: "TCP", Host: "db.example.com", Port: 5432, Reason: "HostNotAllowed"}
+	assert.Contains(t, plain.remedy(claim), "kubectl sandbox allow --tcp db.example.com:5432 -n agents")
 }
 
 func TestReached_ARequestIsListedWhileItIsOpen_AndOnlyOnceAfterwards(t *testing.T) {

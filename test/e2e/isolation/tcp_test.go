@@ -134,7 +134,7 @@ func TestTransparent_PlainTCP(t *testing.T) {
 
 	p = prove(t, "plain TCP: deleting the Connection resets an open connection")
 	p.controlled(open.echo("before") == "before", "before, it is open")
-	require.NoError(t, s.Client.Delete(t.Context(), tcpConnection(s.namespace)))
+	require.NoError(t, s.world.Client.Delete(t.Context(), tcpConnection(s.namespace)))
 	p.refused("connection", "reset by peer", map[string]string{"open": open.next()})
 }
 
@@ -143,7 +143,7 @@ func (s *transparent) provePrivateAddresses(t *testing.T) {
 	p.refused("query", "no such host", map[string]string{forTLS: s.resolve("udp", forTLS)})
 	service := &corev1.Service{}
 	key := client.ObjectKey{Namespace: s.namespace, Name: s.pod.Labels[v1alpha1.LabelEgress] + "-2"}
-	require.NoError(t, s.Client.Get(t.Context(), key, service))
+	require.NoError(t, s.world.Client.Get(t.Context(), key, service))
 	said := s.connect(t, at(service.Spec.ClusterIP, sharedPort)).said
 	p.refused("connection to its Service", "reset by peer", map[string]string{forTLS: said})
 	logged := func(ctx context.Context) ([]string, error) { return s.auditLines(ctx, `"TCP","host":"`+forTLS) }

@@ -222,12 +222,17 @@ def _is_public(asked: Container) -> bool:
 
 
 def _of_allow_lists(asked: Container, plan: Plan) -> Iterator[Difference]:
-    """The server has refused any host that the class lacks, but accepts a wildcard that it allows in part."""
+    """The server has refused any host that the class lacks, but accepts one that it allows in part."""
     yield _PROXY
-    domains = tuple(host[1:] for host in plan.get("hosts", ()) if host.startswith("*."))
+    allowed = plan.get("hosts", ())
+    domains = tuple(host[1:] for host in allowed if host.startswith("*."))
     for host in sorted({host for hosts in asked.allow_lists for host in hosts}):
-        if host.startswith("*.") and not host.endswith(domains) and not plan.get("allPublicHosts"):
+        if host in allowed or host.endswith(domains) or plan.get("allPublicHosts"):
+            continue
+        if host.startswith("*."):
             yield Difference("network", f"Docker would reach all of {host}, and the class allows only a part")
+        else:
+            yield Difference("network", f"Docker would reach {host} over HTTP too, and the class allows only plain TCP")
 
 
 def _of_network(plan: Plan, verb: str) -> Difference:

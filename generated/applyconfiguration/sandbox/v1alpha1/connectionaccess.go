@@ -18,7 +18,8 @@ type ConnectionAccessApplyConfiguration struct {
 	// it. The field is required unless allPublicHosts or tcp is set.
 	Hosts []string `json:"hosts,omitempty"`
 	// allPublicHosts is an alternative to hosts that allows every DNS name with a public address, except the hosts that another
-	// Connection of the sandbox names. It cannot be combined with credentials, browserSession or tls: Passthrough.
+	// Connection of the sandbox has in its hosts. It cannot be combined with credentials, browserSession or
+	// tls: Passthrough.
 	AllPublicHosts *bool `json:"allPublicHosts,omitempty"`
 	// transparent has the proxy change as little as it can. It passes TLS through, unless the sandbox has a list of
 	// hosts, or another Connection with requests or credentials. It sends plain HTTP to port 80, and uses TLS only if

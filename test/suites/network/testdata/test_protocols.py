@@ -17,7 +17,8 @@ def start_sshd(sandbox, port, name):
     """The server lets root in without a password, and gives each command its name in $SERVER."""
     options = f"-o PermitRootLogin=yes -o PermitEmptyPasswords=yes -o UsePAM=no -o SetEnv=SERVER={name}"
     start = f"/usr/sbin/sshd -f /dev/null -p {port} {options} -o PidFile=none"
-    output_of(sandbox, f"passwd -d root && ssh-keygen -A && mkdir -p /run/sshd && {start}")
+    # As the last command, sshd would replace the shell, and take itself for a daemon already.
+    output_of(sandbox, f"passwd -d root && ssh-keygen -A && mkdir -p /run/sshd && {start} && echo started")
 
 
 def start_servers():

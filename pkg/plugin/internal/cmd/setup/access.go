@@ -50,7 +50,7 @@ func (a *access) addFlags(flags *pflag.FlagSet) {
 		"Send the credential as the value of this header instead, such as X-Api-Key")
 	flags.Int32Var(&a.port, "port", 0, "The TLS port of the hosts, if it is not 443")
 	flags.StringSliceVar(&a.tcp, "tcp", nil, "Allow plain TCP to `HOST:PORT`, for SSH, databases and other protocols. "+
-		"It needs a transparent network. Repeat the flag for each")
+		"It needs a transparent network. Repeat the flag for each host and port")
 	flags.StringVar(&a.caFile, "ca-file", "",
 		"A PEM file with the hosts' certificate authority, if they use a private one")
 }
