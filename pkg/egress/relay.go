@@ -56,9 +56,12 @@ func (p *peer) wasReset() bool {
 	}
 	raw, _ := tcp.SyscallConn() // it fails only for the zero value
 	connected := false
-	_ = raw.Control(func(fd uintptr) { // if the socket is closed, it is not connected either
-		_, err := syscall.Getpeername(int(fd))
-		connected = err == nil
-	})
+	_ = raw.Control(func(fd uintptr) { connected = hasPeer(syscall.Getpeername, fd) }) // a closed socket has none
 	return !connected && !p.halfClosed.Load()
+}
+
+// hasPeer is generic because Windows has another type for sockets.
+func hasPeer[Socket ~int | ~uintptr](getpeername func(Socket) (syscall.Sockaddr, error), fd uintptr) bool {
+	_, err := getpeername(Socket(fd))
+	return err == nil
 }

@@ -56,7 +56,8 @@ func (p *Proxy) openTCP(c *client, target rules.Target, e *entry) (err error) {
 	c.closeWhenIdle(tcpIdleTimeout)
 	p.awaitedTunnels.Add(1)
 	defer p.awaitedTunnels.Add(-1)
-	if relay(&peer{Conn: c, socket: c.Conn}, &peer{Conn: host, socket: host}) == nil {
+	relayErr := relay(&peer{Conn: c, socket: c.Conn}, &peer{Conn: host, socket: host})
+	if relayErr == nil {
 		setLinger(finishOnClose, c.Conn, host)
 	}
 	e.status = http.StatusOK

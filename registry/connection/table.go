@@ -40,7 +40,8 @@ func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Obj
 		if checked != nil {
 			ready = cmp.Or(ready, *checked)
 		}
-		return []any{c.Name, hosts(c), tlsMode(c), cmp.Or(strings.Join(credentials, ","), "<none>"), string(ready.Status), age, ready.Message}
+		types := cmp.Or(strings.Join(credentials, ","), "<none>")
+		return []any{c.Name, hosts(c), tlsMode(c), types, string(ready.Status), age, ready.Message}
 	})
 }
 

@@ -57,7 +57,8 @@ func (o *Outside) ServeTracker() (*Tracker, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &Tracker{CABundle: string(keys.PEM(authority.Certificate)), Forum: doubles.NewForum(), outside: Network(o.server.pid())}
+	t := &Tracker{CABundle: string(keys.PEM(authority.Certificate)), Forum: doubles.NewForum()}
+	t.outside = Network(o.server.pid())
 	t.Server = &http.Server{Handler: http.HandlerFunc(t.answer), ErrorLog: slog.NewLogLogger(slog.DiscardHandler, 0), TLSConfig: &tls.Config{
 		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 			return authority.Issue(hello.ServerName, time.Now())

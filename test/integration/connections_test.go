@@ -133,7 +133,8 @@ func TestServersOwnAccount_WritesOnlyProxiesTheProbeAndItsKeys(t *testing.T) {
 		return changed(p.Service(""), func(s *corev1.Service) { s.Name = proxy + "-15" })
 	}
 	for _, built := range []client.Object{
-		p.Deployment(), p.Service(""), ofHost(p.Egress.Proxy), p.NetworkPolicy(), p.Budget(), probe(), dns.Pod, dns.Policy,
+		p.Deployment(), p.Service(""), ofHost(p.Egress.Proxy), p.NetworkPolicy(), p.Budget(),
+		probe(), dns.Pod, dns.Policy,
 	} {
 		require.NoError(t, client.IgnoreAlreadyExists(server.Create(t.Context(), built)), "as the server builds it")
 	}

@@ -95,7 +95,8 @@ func TestTransparent_PlainTCP(t *testing.T) {
 	p := prove(t, "plain TCP: an address leads only to its own host, and to that host's allowed ports")
 	p.refused("connections", unreached, map[string]string{
 		"a port of another host": reaches(trackerIP, secondPort), "a port of none": reaches(databaseIP, closedPort),
-		"the proxy's address": reaches(s.proxyIP(), sharedPort), "the host itself": reaches(framework.PublicHost, sharedPort),
+		"the proxy's address": reaches(s.proxyIP(), sharedPort),
+		"the host itself":     reaches(framework.PublicHost, sharedPort),
 	})
 	for ip, host := range map[string]string{trackerIP: framework.OutsideHost, databaseIP: framework.PublicHost} {
 		said := reaches(ip, sharedPort)
@@ -106,7 +107,8 @@ func TestTransparent_PlainTCP(t *testing.T) {
 	open, request := s.connect(t, at(trackerIP, sharedPort)), "GET https://"+tracker+"/ HTTP/1.1"
 	p.attempted(open.echo(request) == request && open.echo("") == "", "a request arrives unchanged")
 	p.refused("requests", "^403 HostNotAllowed|access denied", map[string]string{
-		"TLS": askOnce(s.direct(t, database), rawGet("/", database)), "HTTP": askOnce(s.toProxy(t), rawGet("/", database)),
+		"TLS":     askOnce(s.direct(t, database), rawGet("/", database)),
+		"HTTP":    askOnce(s.toProxy(t), rawGet("/", database)),
 		"CONNECT": askOnce(s.toProxy(t), "CONNECT "+at(database, sharedPort)+" HTTP/1.1\r\n\r\n"),
 	})
 	web, err := s.Dial(t.Context(), "tcp", at(trackerIP, 80))
@@ -147,7 +149,8 @@ func (s *transparent) provePrivateAddresses(t *testing.T) {
 	said := s.connect(t, at(service.Spec.ClusterIP, sharedPort)).said
 	p.refused("connection to its Service", "reset by peer", map[string]string{forTLS: said})
 	logged := func(ctx context.Context) ([]string, error) { return s.auditLines(ctx, `"TCP","host":"`+forTLS) }
-	lines := framework.Eventually(t, framework.Shortly, "it is logged", logged, func(l []string) bool { return len(l) > 0 })
+	hasLine := func(lines []string) bool { return len(lines) > 0 }
+	lines := framework.Eventually(t, framework.Shortly, "it is logged", logged, hasLine)
 	p.attempted(strings.Contains(lines[0], "AddressNotAllowed"), "the log has AddressNotAllowed")
 	p.controlled(net.ParseIP(s.resolve("udp", forTCP)) != nil, "a host within --egress-allowed-tcp-cidr resolves")
 }

@@ -5,6 +5,8 @@ from pathlib import Path
 
 import pytest
 from omnia_sandboxes import SandboxError
+from omnia_sandboxes._evaluations.check import _PROXY, _of_allow_lists
+from omnia_sandboxes._evaluations.container import Container
 from omnia_sandboxes._evaluations.differences import KINDS, Difference, Policy
 
 PAGE = Path(__file__).parents[3] / "docs/reference/evaluations.md"
@@ -16,6 +18,17 @@ def test_the_manual_lists_every_difference():
     strict = Policy()
     strict.strict, strict.accepted = True, set()
     assert listed == {name: strict._level(name) for name in KINDS}
+
+
+def test_a_listed_host_that_has_only_plain_tcp_is_an_error():
+    asked = Container(network=True, allow_lists=(("a.example.com", "b.example.org", "db.example.com"),))
+
+    def errors(plan):
+        return [each for each in _of_allow_lists(asked, plan) if each != _PROXY]
+
+    only_tcp = "Docker would reach db.example.com over HTTP too, and the class allows only plain TCP"
+    assert errors({"hosts": ["a.example.com", "*.example.org"]}) == [Difference("network", only_tcp)]
+    assert errors({"allPublicHosts": True}) == []
 
 
 def test_a_report_stays_short():

@@ -19,7 +19,9 @@ func reachesOtherProtocols(e actor.Evaluator) {
 	servers, err := framework.NetworkOf(podOf(e, "servers"), "sandbox-tools")
 	e.Needs(err)
 	for outside, inside := range map[string]string{
-		framework.OutsideHost + ":22": "2201", framework.PublicHost + ":22": "2202", framework.PublicHost + ":5432": "5433",
+		framework.OutsideHost + ":22":  "2201",
+		framework.PublicHost + ":22":   "2202",
+		framework.PublicHost + ":5432": "5433",
 	} {
 		forwards(e, outside, func() (net.Conn, error) { return servers.Dial(e.T.Context(), "tcp", "127.0.0.1:"+inside) })
 	}
