@@ -27,7 +27,7 @@ func (p *Proxy) serveTCP(c *client, target rules.Target) {
 	e.host = target.Host
 	e.port = target.Port
 	if err := p.openTCP(c, target, e); err != nil {
-		e.refused(err)
+		_ = e.refused(err) // only the log gets the reason
 	}
 	_ = c.Close()
 	p.record(e)
