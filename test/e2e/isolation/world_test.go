@@ -69,7 +69,8 @@ func (w *world) add(registry *framework.ToolRegistryWrapper, name string, change
 	w.t.Helper()
 	class := attackerClass(name + "-" + w.namespace).With(change)
 	w.CreateClasses(w.t, class)
-	registry.Sandbox(name, class.Cluster().Name).MaxInstances(3).Binds("tracker", "files", "internet") // where the class has these roles
+	registry.Sandbox(name, class.Cluster().Name).MaxInstances(3).
+		Binds("tracker", "files", "internet", "tcp") // where the class has these roles
 }
 
 // populate makes the runtime and its identity.
