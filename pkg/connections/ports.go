@@ -70,15 +70,11 @@ func handles(spec *v1alpha1.ConnectionSpec, endpoint v1alpha1.TCPEndpoint) bool 
 	return spec.TLS != v1alpha1.TLSPassthrough
 }
 
-// TCPEndpoints returns the endpoints of all bound Connections, each once.
+// TCPEndpoints returns the endpoints of all bound Connections. Several may have the same.
 func TCPEndpoints(egress *v1alpha1.SandboxEgress) []v1alpha1.TCPEndpoint {
 	var out []v1alpha1.TCPEndpoint
 	for _, bound := range egress.Connections {
-		for _, endpoint := range bound.TCP {
-			if !slices.Contains(out, endpoint) {
-				out = append(out, endpoint)
-			}
-		}
+		out = append(out, bound.TCP...)
 	}
 	return out
 }
@@ -94,15 +90,21 @@ func HostsWithTCP(egress *v1alpha1.SandboxEgress) []string {
 	return out
 }
 
-// allowedTCP returns the endpoints that a Connection had when it was bound and still has, except those that one of the
-// sandbox's Connections has begun to handle since.
-func allowedTCP(then, now []v1alpha1.TCPEndpoint, live []*v1alpha1.Connection) []rules.Target {
+// commonTCP returns the endpoints that a Connection had when it was bound, and still has.
+func commonTCP(then, now []v1alpha1.TCPEndpoint) []rules.Target {
 	var out []rules.Target
 	for _, endpoint := range then {
-		isBypassed := func(c *v1alpha1.Connection) bool { return handles(&c.Spec, endpoint) }
-		if slices.Contains(now, endpoint) && !slices.ContainsFunc(live, isBypassed) {
+		if slices.Contains(now, endpoint) {
 			out = append(out, rules.Target{Host: endpoint.Host, Port: int(endpoint.Port)})
 		}
 	}
 	return out
+}
+
+// withoutBypasses removes the targets that one of a sandbox's Connections has begun to handle since it was bound.
+func withoutBypasses(targets []rules.Target, live []*v1alpha1.Connection) []rules.Target {
+	return slices.DeleteFunc(targets, func(t rules.Target) bool {
+		endpoint := v1alpha1.TCPEndpoint{Host: t.Host, Port: int32(t.Port)}
+		return slices.ContainsFunc(live, func(c *v1alpha1.Connection) bool { return handles(&c.Spec, endpoint) })
+	})
 }

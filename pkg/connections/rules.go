@@ -16,12 +16,10 @@ import (
 func Rules(egress *v1alpha1.SandboxEgress, find Finder) []rules.Connection {
 	var out []rules.Connection
 	var live []*v1alpha1.Connection
-	boundTCP := map[string][]v1alpha1.TCPEndpoint{}
 	named := Hosts(egress) // also those of a Connection that is gone, or else deleting it would lift its rules
 	for _, bound := range egress.Connections {
 		if c := find.live(bound.Name); c != nil && c.UID == bound.UID {
 			live = append(live, c)
-			boundTCP[c.Name] = bound.TCP
 			out = append(out, narrowed(&bound.ConnectionAccess, c))
 			if !bound.AllPublicHosts {
 				named = append(named, c.Spec.Hosts...)
@@ -30,8 +28,8 @@ func Rules(egress *v1alpha1.SandboxEgress, find Finder) []rules.Connection {
 	}
 	slices.Sort(named)
 	named = slices.Compact(named)
-	for i, c := range live {
-		out[i].TCP = allowedTCP(boundTCP[c.Name], c.Spec.TCP, live)
+	for i := range out {
+		out[i].TCP = withoutBypasses(out[i].TCP, live)
 		if out[i].AllPublicHosts {
 			out[i].Except = named
 			out[i].PassthroughUnlessListed = out[i].PlainHTTP && !needsInspection(out, len(egress.Connections))
@@ -55,6 +53,7 @@ func narrowed(then *v1alpha1.ConnectionAccess, c *v1alpha1.Connection) rules.Con
 		Passthrough:           then.TLS == v1alpha1.TLSPassthrough && now.TLS == v1alpha1.TLSPassthrough,
 		KeepClientCredentials: keepsClientCredentials(then) && keepsClientCredentials(&now.ConnectionAccess),
 		BoundRequests:         requests(then.Requests), Requests: requests(now.Requests),
+		TCP: commonTCP(then.TCP, now.TCP),
 	}
 	if then.Port == now.Port {
 		out.Hosts = patterns.Common(then.Hosts, now.Hosts)

@@ -26,7 +26,7 @@ func (p *Proxy) lookUp(w http.ResponseWriter, r *http.Request, e *entry) error {
 	ctx, cancel := context.WithTimeout(r.Context(), handshakeTimeout)
 	defer cancel()
 	err = p.lookUpForTLS(ctx, target, e)
-	if _, noTCP := p.rules.get().TCPConnection(target); err != nil && noTCP == nil {
+	if err != nil && p.allowsTCP(target) {
 		err = p.lookUpForTCP(ctx, target, e)
 	}
 	if err != nil {
@@ -48,9 +48,14 @@ func (p *Proxy) lookUpForTLS(ctx context.Context, target rules.Target, e *entry)
 		return err
 	}
 	if connection.AllPublicHosts {
-		return hideAddress(lookUpRooted(ctx, p.LookupPublic, target.Host, e), target.Host, true)
+		return hideAddress(lookUpRooted(ctx, p.LookupPublic, target.Host, e), target.Host)
 	}
 	return lookUpRooted(ctx, p.Lookup, target.Host, e)
+}
+
+func (p *Proxy) allowsTCP(target rules.Target) bool {
+	_, err := p.rules.get().TCPConnection(target)
+	return err == nil
 }
 
 func (p *Proxy) lookUpForTCP(ctx context.Context, target rules.Target, e *entry) error {

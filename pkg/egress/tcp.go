@@ -9,12 +9,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
 )
 
-const (
-	// tcpMethod is the method in the audit line of plain TCP.
-	tcpMethod = "TCP"
-	// tcpIdleTimeout is long, because shells and database sessions are silent for hours. Keep-alives find a dead peer.
-	tcpIdleTimeout = 24 * time.Hour
-)
+// tcpIdleTimeout is long, because shells and database sessions are silent for hours. Keep-alives find a dead peer.
+const tcpIdleTimeout = 24 * time.Hour
 
 // The arguments of SetLinger with which closing a connection resets it, or ends it gracefully.
 const resetOnClose, finishOnClose = 0, -1
@@ -23,7 +19,7 @@ const resetOnClose, finishOnClose = 0, -1
 // revocation all reset it. After a graceful end, a program would take a part of the data for the whole.
 func (p *Proxy) serveTCP(c *client, target rules.Target) {
 	setLinger(resetOnClose, c.Conn)
-	e := p.begin(c, tcpMethod)
+	e := p.begin(c, rules.TCPMethod)
 	e.host = target.Host
 	e.port = target.Port
 	if err := p.openTCP(c, target, e); err != nil {
@@ -37,7 +33,8 @@ func (p *Proxy) openTCP(c *client, target rules.Target, e *entry) (err error) {
 	if err := p.admit(c); err != nil {
 		return err
 	}
-	if e.source, err = p.rules.awaitSource(c.open, c.address, activeSource); err != nil {
+	e.source, err = p.rules.awaitSource(c.open, c.address, activeSource)
+	if err != nil {
 		return err
 	}
 	if _, err := p.decide((*rules.Set).TCPConnection, target, e); err != nil {

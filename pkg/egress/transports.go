@@ -30,12 +30,12 @@ func (p *Proxy) dialHost(ctx context.Context, address string, onlyPublic bool) (
 		return dialRooted(ctx, p.Dial, address)
 	}
 	conn, err := dialRooted(ctx, p.DialPublic, address)
-	return conn, hideAddress(err, address, onlyPublic)
+	return conn, hideAddress(err, address)
 }
 
 // hideAddress replaces an error that would let a sandbox with all public hosts look up the addresses of internal names.
-func hideAddress(err error, host string, onlyPublic bool) error {
-	if onlyPublic && errors.Is(err, ssrf.ErrProhibitedIP) {
+func hideAddress(err error, host string) error {
+	if errors.Is(err, ssrf.ErrProhibitedIP) {
 		return rules.AddressNotAllowed.Refuse("%s has no public address: ask for a Connection that names the host", host)
 	}
 	return err

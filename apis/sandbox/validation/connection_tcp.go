@@ -17,10 +17,11 @@ func validateTCP(spec *sandbox.ConnectionSpec, at *field.Path) field.ErrorList {
 	errs := validateEnvOfConnection(spec.Env, at.Child("env"))
 	for i, endpoint := range spec.TCP {
 		entry := at.Child("tcp").Index(i)
+		hostProblem := notAnExactHost(endpoint.Host)
 		portProblems := utilvalidation.IsValidPortNum(int(endpoint.Port))
-		switch why := notAnExactHost(endpoint.Host); {
-		case why != "":
-			errs = append(errs, field.Invalid(entry.Child("host"), endpoint.Host, why))
+		switch {
+		case hostProblem != "":
+			errs = append(errs, field.Invalid(entry.Child("host"), endpoint.Host, hostProblem))
 		case len(portProblems) > 0:
 			errs = append(errs, field.Invalid(entry.Child("port"), endpoint.Port, portProblems[0]))
 		case slices.Index(spec.TCP, endpoint) < i:

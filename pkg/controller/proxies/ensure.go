@@ -58,7 +58,8 @@ func (r *Reconciler) ensure(ctx context.Context, users []*v1alpha1.Sandbox) (err
 	if err := r.ensureService(ctx, p, users); err != nil {
 		return err
 	}
-	if p.HostAddresses, err = r.ensureHostServices(ctx, p); err != nil {
+	p.HostAddresses, err = r.ensureHostServices(ctx, p)
+	if err != nil {
 		return err
 	}
 	if err := apply(ctx, r.Host, p.Deployment(), restoreDeployment); err != nil {
@@ -100,7 +101,8 @@ func (r *Reconciler) ensureHostServices(ctx context.Context, p *hostobjects.Prox
 		if err != nil {
 			return nil, err
 		}
-		if addresses[host], err = netip.ParseAddr(service.Spec.ClusterIP); err != nil {
+		addresses[host], err = netip.ParseAddr(service.Spec.ClusterIP)
+		if err != nil {
 			return nil, fmt.Errorf("the Service %s has no cluster IP: delete it", client.ObjectKeyFromObject(service))
 		}
 	}

@@ -5,8 +5,12 @@ import (
 	"slices"
 )
 
-// ServiceHeader has the address of a host's own Service, in the response to a lookup of a host with plain TCP.
-const ServiceHeader = "Omnia-Egress-Service"
+const (
+	// ServiceHeader has the address of a host's own Service, in the response to a lookup of a host with plain TCP.
+	ServiceHeader = "Omnia-Egress-Service"
+	// TCPMethod is the method in the audit line of plain TCP.
+	TCPMethod = "TCP"
+)
 
 // Listener is a further port of a proxy. A program that knows of no proxy does not say which port it has connected
 // to, and with plain TCP not even which host, so each has a port of its own.

@@ -105,11 +105,13 @@ func requestsOf(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, log []byte) (
 func (r request) IsOpen() bool { return r.Msg == "open" }
 
 // IsTCP reports whether this is the line of a connection with plain TCP.
-func (r request) IsTCP() bool { return r.Method == "TCP" && r.Path == "" }
+func (r request) IsTCP() bool { return r.Method == rules.TCPMethod && r.Path == "" }
 
-func (r request) ends(other request) bool {
-	sameTarget := other.Host == r.Host && other.Port == r.Port
-	return other.IsOpen() && sameTarget && other.Method == r.Method && other.Path == r.Path
+func (r request) ends(other request) bool { return other.IsOpen() && other.subject() == r.subject() }
+
+// subject returns what was asked for, without the time and the result.
+func (r request) subject() request {
+	return request{Method: r.Method, Host: r.Host, Port: r.Port, Path: r.Path}
 }
 
 // remedy returns the command that allows a refused host. The sandbox chose the host, and a person will paste the command into a shell, so
