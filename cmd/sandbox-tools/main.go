@@ -6,6 +6,7 @@
 // In an agent's pod, `run` fetches the session and is the agent's parent, and `attest` only fetches it.
 // `add-user` gives the sandbox's user a name, and `exec` runs a program with the environment that the commands of `serve` have.
 // `reach` tries a port or the name server from within a sandbox, for kubectl sandbox doctor.
+// Under the name tar, it starts the image's tar as package tarshim describes.
 package main
 
 import (
@@ -13,7 +14,9 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/tarshim"
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver"
@@ -43,6 +46,9 @@ const usage = `usage: sandbox-tools serve [--addr=:PORT] [--workdir=DIR] [--shel
 const notStarted = 127
 
 func main() {
+	if filepath.Base(os.Args[0]) == tarshim.Name {
+		exit(notStarted, "tar: "+tarshim.Exec(os.Args).Error())
+	}
 	if len(os.Args) < 2 {
 		exit(2, usage)
 	}

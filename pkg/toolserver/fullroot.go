@@ -2,6 +2,7 @@ package toolserver
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"strconv"
 	"syscall"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/tarshim"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/systemtrust"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
@@ -42,6 +44,8 @@ type fullRoot struct {
 	E2BWorkdir string
 	// Evaluations is that of the Options.
 	Evaluations bool
+	// TarIgnoresOwners is true if the image has no place for the link of package tarshim.
+	TarIgnoresOwners bool
 	// SystemBundle is the image's file of trusted certificates, if it gets those of the egress proxy.
 	SystemBundle string
 	// TransparentNetwork is true if the tool server is the name server.
@@ -73,6 +77,9 @@ func (o Options) prepareFullRoot() (*fullRoot, error) {
 		return nil, err
 	}
 	env := process.Environment(os.Environ())
+	if o.Evaluations && tarshim.HasFewIDs() {
+		settings.TarIgnoresOwners = !tarshim.Install(cmp.Or(env.Get("PATH"), defaultPath))
+	}
 	configureWget(&env)
 	prepared := aptSettingsFile()
 	var kept []string

@@ -1,8 +1,6 @@
 package toolserver
 
 import (
-	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -11,9 +9,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
 )
-
-// defaultIDs is how many user IDs the kubelet gives a pod, unless it has userNamespaces.idsPerPod.
-const defaultIDs = 1 << 16
 
 // environment returns the variables that all users have in common.
 func (f *fullRoot) environment() process.Environment {
@@ -29,17 +24,10 @@ func (f *fullRoot) environment() process.Environment {
 	if f.TransparentNetwork {
 		env.SetDefault(nmapVariable, "1")
 	}
-	if f.Evaluations && hasFewIDs() { // tar would fail on an archive from Windows or a large company
+	if f.TarIgnoresOwners {
 		env.Set("TAR_OPTIONS", strings.TrimSpace("--no-same-owner "+env.Get("TAR_OPTIONS")))
 	}
 	return env
-}
-
-func hasFewIDs() bool {
-	table, _ := os.ReadFile("/proc/self/uid_map") // without user namespaces, there is no such file
-	var inside, outside, count uint64
-	_, err := fmt.Sscan(string(table), &inside, &outside, &count)
-	return err == nil && count <= defaultIDs
 }
 
 // image describes the container to a build. uid is that of the Options.
@@ -63,7 +51,7 @@ func (f *fullRoot) image(uid *uint32) *build.Image {
 func (f *fullRoot) newRunner(ofClaim, ofE2B *variables) *process.Runner {
 	env := f.environment()
 	all := &userRunners{fullRoot: f, env: env}
-	all.first = &process.Runner{Variables: addedVariables(env, ofClaim, ofE2B), Users: all}
+	all.first = &process.Runner{Variables: addedVariables(env, ofClaim, ofE2B), Users: all, SharesSession: f.Evaluations}
 	all.first = all.runnerOf(f.User)
 	return all.first
 }

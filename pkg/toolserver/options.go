@@ -33,7 +33,8 @@ type Options struct {
 	User string
 	UID  *uint32
 	Sudo bool
-	// Evaluations, with FullRoot, gives commands the variables that Docker would, and lets tar unpack any archive.
+	// Evaluations, with FullRoot, gives commands the variables that Docker would, lets tar unpack any archive, and
+	// kills only the largest process at the memory limit.
 	Evaluations bool
 	// Snapshots is the UID of the Sandbox if it has snapshots. They cover the root file system and SnapshotVolumes.
 	Snapshots       string

@@ -246,6 +246,7 @@ func newServer(o Options) (*server, error) {
 		s.e2bWorkdir = image.E2BWorkdir
 	}
 	runner.Shell = runner.FindShell(o.Shell)
+	s.memory.SingleProcess = o.Evaluations
 	runner.KernelKills = s.memory.KernelKills
 	s.processes = &process.Table{Runner: runner}
 	s.useRunner(runner)

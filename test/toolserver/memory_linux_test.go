@@ -94,6 +94,14 @@ func TestMemory_TheLargestCommandIsKilled_AndLearnsWhy(t *testing.T) {
 	}
 }
 
+func TestMemory_ForEvaluations_OnlyTheLargestProcessIsKilled(t *testing.T) {
+	s := startFullRoot(t, image{memoryMiB: memoryLimit}, "--evaluations")
+	got := s.run(greedy + "; echo $?")
+	assert.Equal(t, "137\n", got.Stdout)
+	assert.True(t, got.OutOfMemory)
+	assert.Regexp(t, "While this command ran, a process was killed.*"+namesLimit, got.Notice)
+}
+
 func TestMemory_ForkedWorkers_DoNotMultiplyTheirParentsMemory(t *testing.T) {
 	t.Run("one user", func(t *testing.T) { killsBesideWorkers(t, startContainer(t, limits{memoryMiB: memoryLimit})) })
 	t.Run("another user than the tool server's", func(t *testing.T) {

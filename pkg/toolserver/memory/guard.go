@@ -46,7 +46,11 @@ func (w *Watch) Guard(ctx context.Context) {
 }
 
 func (w *Watch) killLargest() {
-	victim := process.LargestInMemory()
+	findVictim := process.LargestInMemory
+	if w.SingleProcess {
+		findVictim = process.LargestProcess
+	}
+	victim := findVictim()
 	if victim == nil {
 		return
 	}

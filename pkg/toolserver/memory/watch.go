@@ -14,6 +14,9 @@ import (
 
 // Watch follows the memory of this container.
 type Watch struct {
+	// SingleProcess has Guard kill only the largest process, as the kernel does in a container of Docker.
+	SingleProcess bool
+
 	cgroup cgroup.Cgroup
 	// guardKills counts the commands that Guard has killed.
 	guardKills atomic.Int64
@@ -46,7 +49,7 @@ func (w *Watch) Report(exit process.Exit) (outOfMemory bool, notice string) {
 	w.reportedKernelKills = kernelKills
 	w.reportedGuardKills = guardKills
 	switch {
-	case exit.KilledByGuard:
+	case exit.KilledByGuard && !w.SingleProcess:
 		return true, "This command was killed because " + w.Cause()
 	case exit.OutOfMemory() || exit.KernelKill && newKernelKill:
 		return true, "While this command ran, a process was killed because " + w.Cause()

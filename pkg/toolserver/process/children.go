@@ -27,10 +27,10 @@ var started = make(chan struct{}, 1)
 func Started() <-chan struct{} { return started }
 
 // start starts the command in a new session, which leaves it no terminal to wait at unless it is given one. With
-// NotLeader it only gets a new group.
+// NotLeader or the Runner's SharesSession, it only gets a new group.
 func (p *Process) start(spec Spec) error {
 	cmd := spec.Cmd
-	cmd.SysProcAttr.Setpgid = spec.NotLeader && !p.terminal
+	cmd.SysProcAttr.Setpgid = (spec.NotLeader || cmd.SysProcAttr.Setpgid) && !p.terminal
 	cmd.SysProcAttr.Setsid = !cmd.SysProcAttr.Setpgid
 	folder, err := pinFolder(cmd)
 	if err != nil {
@@ -48,7 +48,7 @@ func (p *Process) start(spec Spec) error {
 	}
 	defer func() { _ = startupEnd.Close() }() // it may be nil
 	giveFilesToUser(cmd)
-	err = p.startListed(cmd)
+	err = p.startListed(cmd, spec.NotLeader && !p.terminal)
 	switch {
 	case errors.Is(err, syscall.EAGAIN):
 		return processLimitError()
@@ -82,13 +82,13 @@ func giveFilesToUser(cmd *exec.Cmd) {
 	}
 }
 
-func (p *Process) startListed(cmd *exec.Cmd) error {
+func (p *Process) startListed(cmd *exec.Cmd, notLeader bool) error {
 	startReaper()
 	starting.RLock()
 	defer starting.RUnlock()
 	children.Lock()
 	defer children.Unlock()
-	if cmd.SysProcAttr.Setpgid {
+	if notLeader {
 		group, err := newGroup()
 		if err != nil {
 			return err

@@ -1,6 +1,7 @@
 package process
 
 import (
+	"cmp"
 	"maps"
 	"os"
 	"slices"
@@ -76,6 +77,8 @@ func liveMarks() map[mark]bool {
 type Family struct {
 	familyID
 	members []entry
+	// whole is set if this is only a part of a command.
+	whole *Family
 }
 
 // familyID has a mark, or else a session. For a command in the tool server's session, its group stands in.
@@ -141,10 +144,24 @@ func LargestInMemory() *Family {
 	return family
 }
 
+// LargestProcess is LargestInMemory for a single process, so the rest of its command survives KillForMemory.
+func LargestProcess() (found *Family) {
+	most := 0
+	for _, family := range families() {
+		for _, member := range family.members {
+			if size := residentKiB(member); size > most {
+				found = &Family{members: []entry{member}, whole: family}
+				most = size
+			}
+		}
+	}
+	return found
+}
+
 // KillForMemory kills the command, and records the reason for whoever waits for it.
 func (f *Family) KillForMemory() {
 	children.Lock()
-	for _, member := range f.members {
+	for _, member := range cmp.Or(f.whole, f).members {
 		if child, listed := children.byPID[member.pid]; listed {
 			child.killedByGuard.Store(true)
 		}
@@ -154,7 +171,9 @@ func (f *Family) KillForMemory() {
 	for _, member := range f.parentsFirst() {
 		_ = syscall.Kill(member.pid, syscall.SIGKILL) // it may have ended
 	}
-	killFamily(f.leader(), f.mark) // the guard does its own waiting
+	if f.whole == nil {
+		killFamily(f.leader(), f.mark) // the guard does its own waiting
+	}
 }
 
 func (f *Family) parentsFirst() []entry {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
@@ -51,4 +52,20 @@ func TestNotLeader_Signals_ReachTheCommandAndItsChild(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestSharesSession_TheCommandLeadsItsGroupButNoSession(t *testing.T) {
+	sharing := *runner
+	sharing.SharesSession = true
+	cmd, err := sharing.Command(Command{Line: "exec sleep 600"})
+	require.NoError(t, err)
+	job, _, err := newTable(t).Start(Spec{Cmd: cmd}, Description{})
+	require.NoError(t, err)
+
+	group, err := syscall.Getpgid(job.PID)
+	require.NoError(t, err)
+	session, err := unix.Getsid(job.PID)
+	require.NoError(t, err)
+	assert.Equal(t, job.PID, group)
+	assert.NotEqual(t, job.PID, session)
 }

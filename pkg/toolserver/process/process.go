@@ -51,7 +51,7 @@ type Exit struct {
 	Code int
 	// TimedOut is true if Wait killed the process, at its timeout or deadline, or because the context ended.
 	TimedOut bool
-	// KilledByGuard is true if Family.KillForMemory killed the process.
+	// KilledByGuard is true if Family.KillForMemory killed the process, or another of its command.
 	KilledByGuard bool
 	// KernelKill is true if the kernel killed any process of the sandbox for lack of memory while this one ran.
 	KernelKill bool

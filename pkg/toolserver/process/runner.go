@@ -56,6 +56,9 @@ type Runner struct {
 	Variables func() (Environment, error)
 	// Defaults, unless it is nil, returns further variables that depend on all others of a command.
 	Defaults func(Environment) Environment
+	// SharesSession gives a command with pipes only a process group of its own. A server such as sshd takes itself for a
+	// daemon, and stays in the foreground, if it leads a session and its parent is PID 1.
+	SharesSession bool
 	// KernelKills returns how many processes the kernel has killed for lack of memory so far.
 	KernelKills func() int
 	// Users is nil in a sandbox that has only one user. Otherwise commands run as Files.User.
@@ -121,7 +124,7 @@ func (r *Runner) Command(c Command) (*exec.Cmd, error) {
 		return nil, err
 	}
 	env = r.WithDefaults(slices.Concat(env, Environment{"PWD=" + dir}, c.Env))
-	attributes := &syscall.SysProcAttr{Credential: r.Files.User.Credential()}
+	attributes := &syscall.SysProcAttr{Credential: r.Files.User.Credential(), Setpgid: r.SharesSession}
 	cmd := &exec.Cmd{Args: c.Args, Dir: dir, Env: env, SysProcAttr: attributes}
 	if c.Line == "" {
 		cmd.Path, err = LookPath(c.Args[0], cmp.Or(env.Get("PATH"), r.Env.Get("PATH")), dir)
