@@ -265,11 +265,16 @@ func TestInit_Evaluations_ReservesLittleAndPermitsMuch_OnceANetworkIsChosen(t *t
 		spec.AllowedSettings)
 	assertYAML(t, `{cpu: "2", memory: 4Gi, ephemeral-storage: 50Gi}`,
 		printedClass(t, "--evaluations --no-network --max-cpu 2 --memory 4Gi").Spec.Resources.Limits)
+	assertYAML(t, `{cpu: 1500m, memory: 256Mi, ephemeral-storage: 256Mi}`,
+		printedClass(t, "--evaluations --no-network --cpu-request 1.5").Spec.Resources.Requests)
+	assert.Equal(t, "1", printedClass(t, "--cpu-request 1").Spec.Resources.Requests.Cpu().String())
 
 	for flags, want := range map[string]string{
-		"":                        "needs a choice of network",
-		"--internet --no-network": "give one of them",
-		"--internet --e2b":        "--evaluations and --e2b cannot be combined",
+		"":                           "needs a choice of network",
+		"--internet --no-network":    "give one of them",
+		"--internet --cpu-request 9": "more than the class's CPU limit of 8",
+		"--internet --cpu-request x": `--cpu-request is "x"`,
+		"--internet --e2b":           "--evaluations and --e2b cannot be combined",
 	} {
 		code, said := newWorld(t).run("init --evaluations " + flags)
 		assert.NotZero(t, code)

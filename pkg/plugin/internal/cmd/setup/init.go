@@ -96,6 +96,7 @@ type initOptions struct {
 	Name, Image, Workdir string
 	Project              string
 	CPU, Memory, Disk    string
+	CPURequest           string
 	Root, E2B, HasOmnia  bool
 	FullRoot, Snapshots  bool
 	GatewayOnly          bool
@@ -199,6 +200,8 @@ func NewInitCommand(f *cli.Factory) *cobra.Command {
 		"With that or --reuse, a pause needs --snapshots")
 	cmd.Flags().StringVar(&o.Workdir, "workdir", "",
 		"Start commands in this folder of the image, instead of the empty volume /work")
+	cmd.Flags().StringVar(&o.CPURequest, "cpu-request", requestedCPU.String(), "The `CPUS` that are reserved for a "+
+		"sandbox that names no size. With the default, many sandboxes fit on a node, and a busy node slows them down")
 	cmd.Flags().StringVar(&o.Memory, "memory", "512Mi", "The memory limit of a sandbox. "+
 		"With --full-root it defaults to "+fullRootMemory)
 	cmd.Flags().StringVar(&o.Disk, "disk", "1Gi", "The size limit of /work, and of the home folder. "+
@@ -253,6 +256,9 @@ func (o *initOptions) complete(flags *pflag.FlagSet) (err error) {
 		return err
 	}
 	if err := o.completeAllowed(flags); err != nil {
+		return err
+	}
+	if err := o.completeCPURequest(); err != nil {
 		return err
 	}
 	o.Connections, err = o.access.connections(o.Name, "")

@@ -24,7 +24,7 @@ const (
 // maxPatterns is the most that a class may list.
 const maxPatterns = 64
 
-// requestedCPU is what a sandbox requests, and so the least that its limit may be.
+// requestedCPU is what a sandbox requests by default, and so the least that its limit may be.
 var requestedCPU = resource.MustParse("50m")
 
 // allowedSettings are the flags of init that become the class's allowedSettings. An empty maximum is left out.
@@ -121,6 +121,20 @@ func (o *initOptions) completeAllowed(flags *pflag.FlagSet) error {
 				size.flag, *size.own, *size.maximum)
 		}
 	}
+	return nil
+}
+
+// completeCPURequest checks the request against the limit, which completeAllowed has settled.
+func (o *initOptions) completeCPURequest() error {
+	request, err := settings.ParseCPU("--cpu-request", o.CPURequest, requestedCPU)
+	if err != nil {
+		return err
+	}
+	if exceeds(request.String(), o.CPU) {
+		return fmt.Errorf("--cpu-request is %s, which is more than the class's CPU limit of %s: ask for less",
+			o.CPURequest, o.CPU)
+	}
+	o.CPURequest = request.String()
 	return nil
 }
 
