@@ -45,8 +45,24 @@ func changesImage(class *v1alpha1.SandboxClassSpec, settings v1alpha1.SandboxSet
 	return settings.Image != "" && patterns.NormalizeImage(settings.Image) != patterns.NormalizeImage(class.Image)
 }
 
-// notPermitted returns why the class of this name does not allow the settings; empty if it allows them.
-func notPermitted(name string, class *v1alpha1.SandboxClassSpec, settings v1alpha1.SandboxSettings) string {
+// commandToAllowImage returns a command that lets the class accept the request's image, and the others of its owner.
+func commandToAllowImage(request Request, hasPatterns bool) string {
+	parts := strings.SplitN(patterns.NormalizeImage(request.Settings.Image), "/", 3)
+	pattern := path.Join(parts[:len(parts)-1]...) + "/*"
+	object := fmt.Sprintf("sandboxclass %s -n %s", request.ClassRef.Name, request.Namespace)
+	if request.ClassRef.Kind == v1alpha1.ClusterSandboxClassKind {
+		object = "clustersandboxclass " + request.ClassRef.Name
+	}
+	patch := `--type=merge -p '{"spec": {"allowedSettings": {"images": [%q]}}}'`
+	if hasPatterns {
+		patch = `--type=json -p '[{"op": "add", "path": "/spec/allowedSettings/images/-", "value": %q}]'`
+	}
+	return "kubectl patch " + object + " " + fmt.Sprintf(patch, pattern)
+}
+
+// notPermitted returns why a class does not allow the settings of a request; empty if it allows them.
+func notPermitted(class *v1alpha1.SandboxClassSpec, request Request) string {
+	name, settings := request.ClassRef.Name, request.Settings
 	images := ptr.Deref(class.AllowedSettings, v1alpha1.AllowedSettings{}).Images
 	matches := func(text string) bool {
 		pattern, err := patterns.ParseImage(text)
@@ -57,8 +73,9 @@ func notPermitted(name string, class *v1alpha1.SandboxClassSpec, settings v1alph
 		if len(images) > 0 {
 			allowed = "only " + Clip(strings.Join(images, ", "), 400)
 		}
-		return fmt.Sprintf("settings.image is %s, but class %s allows %s: add a pattern to its allowedSettings.images",
-			patterns.NormalizeImage(settings.Image), name, allowed)
+		return fmt.Sprintf("settings.image is %s, but class %s allows %s: add a pattern to its "+
+			"allowedSettings.images, as in: %s", patterns.NormalizeImage(settings.Image), name, allowed,
+			commandToAllowImage(request, len(images) > 0))
 	}
 	if settings.SharedMemory != nil && !class.FullRoot {
 		return fmt.Sprintf("settings.sharedMemory needs fullRoot, which class %s lacks: leave it out, and give the "+

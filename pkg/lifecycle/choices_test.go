@@ -98,6 +98,8 @@ func TestResolve_RefusesWhatTheClassDoesNotAllow(t *testing.T) {
 		"raise its allowedSettings.maxMemory":                      {permissiveClass(), settings{Memory: quantity("9Gi")}},
 		"raise its allowedSettings.maxDisk":                        {permissiveClass(), settings{Disk: quantity("1Ti")}},
 		"allows no other image than python":                        {closed, settings{Image: "python:3"}},
+		`images/-", "value": "example.com/org/*"}]'`:               {permissiveClass(), settings{Image: "example.com/org/a/b:1"}},
+		`{"images": ["example.com/*"]}}}'`:                         {closed, settings{Image: "example.com/a"}},
 		"lets no request choose it":                                {closed, settings{CPU: quantity("500m")}},
 	} {
 		spec, verdict := resolveWith(tt.class, tt.asked)

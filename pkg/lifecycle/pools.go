@@ -110,7 +110,8 @@ func PoolOf(pool *v1alpha1.SandboxPool, runtime *omniav1alpha1.AgentRuntime, reg
 			"class %s does not offer the scratch mount, which pooled sandboxes need: add it to the class's spec.mounts", ref.Name)
 	}
 	return Pool{Object: pool, Class: class, Request: Request{
-		Runtime: &pool.Spec.AgentRuntimeRef, Sandbox: declared.Name, ClassRef: ref,
+		Namespace: pool.Namespace,
+		Runtime:   &pool.Spec.AgentRuntimeRef, Sandbox: declared.Name, ClassRef: ref,
 		Mount:       v1alpha1.SandboxMount{Role: v1alpha1.MountRoleScratch},
 		Connections: connections.Resolve(class, runtime, declared),
 	}}

@@ -12,6 +12,7 @@ import (
 
 // Request is what a claim or a pool asks of a class.
 type Request struct {
+	Namespace   string
 	Runtime     *v1alpha1.AgentRuntimeReference
 	Sandbox     string // its name in the ToolRegistry
 	ClassRef    v1alpha1.ClassReference
@@ -29,7 +30,7 @@ func RequestOf(claim *v1alpha1.SandboxClaim) Request {
 		mount.Path = mounts.SessionPath(claim.Name)
 	}
 	return Request{
-		Runtime: spec.AgentRuntimeRef, Sandbox: SandboxOf(spec.Handle), ClassRef: spec.ClassRef,
+		Namespace: claim.Namespace, Runtime: spec.AgentRuntimeRef, Sandbox: SandboxOf(spec.Handle), ClassRef: spec.ClassRef,
 		Mount: mount, TargetPath: spec.TargetPath, Connections: spec.Connections, Settings: CurrentSettings(claim),
 	}
 }
@@ -57,7 +58,7 @@ func Resolve(class *v1alpha1.SandboxClassSpec, request Request, env Environment)
 	if class.FullRoot && env.FullRootRefusal != "" {
 		return nil, failed(v1alpha1.ReasonFullRootNotAllowed, env.FullRootRefusal)
 	}
-	if why := notPermitted(request.ClassRef.Name, class, request.Settings); why != "" {
+	if why := notPermitted(class, request); why != "" {
 		return nil, failed(v1alpha1.ReasonSettingNotPermitted, why)
 	}
 	class = WithSettings(class, request.Settings)
