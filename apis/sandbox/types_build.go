@@ -73,6 +73,7 @@ type SandboxBuildStatus struct {
 	SnapshotID   string
 	ExpiresAt    *metav1.Time
 	Stages       BuildStages
+	Abandoned    bool
 }
 
 type BuildStages struct {

@@ -2354,7 +2354,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildStartSpec(ref common.Refe
 					},
 					"settings": {
 						SchemaProps: spec.SchemaProps{
-							Description: "settings may have cpu, memory, disk and noNetwork, for the build's sandbox. The first three are also the template's defaults.",
+							Description: "settings may have cpu, memory, disk, noNetwork and metadata, for the build's sandbox. The first three are also the template's defaults.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxSettings{}.OpenAPIModelName()),
 						},
@@ -6610,7 +6610,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxBuildSpec(ref common.Re
 					},
 					"settings": {
 						SchemaProps: spec.SchemaProps{
-							Description: "settings are the cpu, memory, disk and noNetwork of the build's sandbox.",
+							Description: "settings are the cpu, memory, disk, noNetwork and metadata of the build's sandbox.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.SandboxSettings{}.OpenAPIModelName()),
 						},
@@ -6745,6 +6745,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxBuildStatus(ref common.
 							Description: "stages says how far a build has got that needs several sandboxes.",
 							Default:     map[string]interface{}{},
 							Ref:         ref(v1alpha1.BuildStages{}.OpenAPIModelName()),
+						},
+					},
+					"abandoned": {
+						SchemaProps: spec.SchemaProps{
+							Description: "abandoned is true if the caller of an evictable build has cancelled it. The server deletes such a build as soon as no equal build waits for it.",
+							Type:        []string{"boolean"},
+							Format:      "",
 						},
 					},
 				},
@@ -11876,7 +11883,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotRemoveSpec(ref common.
 					},
 					"snapshot": {
 						SchemaProps: spec.SchemaProps{
-							Description: "snapshot is the name of a Ready snapshot, or the ID of any. Deleting one that is being taken cancels it. It also deletes the finished builds of this name, and the build with this ID, which cancels that.",
+							Description: "snapshot is the name of a Ready snapshot, or the ID of any. Deleting one that is being taken cancels it. It also deletes the finished builds of this name, and the build with this ID, which cancels that. An evictable build goes on while an equal build waits for it.",
 							Default:     "",
 							Type:        []string{"string"},
 							Format:      "",

@@ -49,11 +49,26 @@ func BuildToFollow(build *v1alpha1.SandboxBuild, all []*v1alpha1.SandboxBuild) *
 	for _, other := range all {
 		runs := other.Status.Phase == v1alpha1.SnapshotRunning && other.Status.Follows == "" && other.Name != build.Name
 		if runs && other.Spec.AgentRuntimeUID == build.Spec.AgentRuntimeUID && equality.Semantic.DeepEqual(
-			[]any{other.Spec.Settings, essence(other.Spec.Recipe)}, []any{build.Spec.Settings, essence(build.Spec.Recipe)}) {
+			[]any{effectiveSettings(other), essence(other.Spec.Recipe)},
+			[]any{effectiveSettings(build), essence(build.Spec.Recipe)}) {
 			return other
 		}
 	}
 	return nil
+}
+
+// IsFollowed reports whether another build waits for the end of this one.
+func IsFollowed(build *v1alpha1.SandboxBuild, all []*v1alpha1.SandboxBuild) bool {
+	return slices.ContainsFunc(all, func(other *v1alpha1.SandboxBuild) bool {
+		return other.Status.Follows == build.Name && !other.Status.Phase.Ended()
+	})
+}
+
+// effectiveSettings returns the settings of a build that can affect its result.
+func effectiveSettings(build *v1alpha1.SandboxBuild) v1alpha1.SandboxSettings {
+	settings := build.Spec.Settings
+	settings.Metadata = nil
+	return settings
 }
 
 // essence returns a recipe without what has no effect on its result.
@@ -82,7 +97,7 @@ func OnlyRenames(build *v1alpha1.SandboxBuild) bool {
 	recipe := build.Spec.Recipe
 	bare := v1alpha1.BuildRecipe{Sandbox: recipe.Sandbox, Snapshot: recipe.Snapshot, E2B: recipe.E2B}
 	return recipe.Snapshot != "" && equality.Semantic.DeepEqual(*essence(recipe), bare) &&
-		equality.Semantic.DeepEqual(build.Spec.Settings, v1alpha1.SandboxSettings{})
+		equality.Semantic.DeepEqual(effectiveSettings(build), v1alpha1.SandboxSettings{})
 }
 
 // RenameKey returns the key of a build that OnlyRenames this snapshot.

@@ -38,8 +38,20 @@ func TestBuildToFollow_IsOnlyAnEqualOneOfTheSameRuntimeThatRunsItself(t *testing
 		change(other)
 		assert.Empty(t, BuildToFollow(build, []*v1alpha1.SandboxBuild{other}), what)
 	}
+	build.Spec.Settings.Metadata = map[string]string{"run": "own"}
+	assert.NotNil(t, BuildToFollow(build, []*v1alpha1.SandboxBuild{runningBuild("other")}))
 	build.Spec.Recipe.SkipCache = true
 	assert.Empty(t, BuildToFollow(build, []*v1alpha1.SandboxBuild{runningBuild("other")}))
+}
+
+func TestIsFollowed_OnlyWhileItsFollowerRuns(t *testing.T) {
+	build, other := runningBuild("own"), runningBuild("other")
+	all := []*v1alpha1.SandboxBuild{build, other}
+	assert.False(t, IsFollowed(build, all))
+	other.Status.Follows = "own"
+	assert.True(t, IsFollowed(build, all))
+	other.Status.Phase = v1alpha1.SnapshotFailed
+	assert.False(t, IsFollowed(build, all))
 }
 
 func TestBuildKey_DependsOnClassNetworkImageAndSource(t *testing.T) {

@@ -84,6 +84,28 @@ func TestStartBuild_Refusals(t *testing.T) {
 		startBuild(w, w.agent(), buildID(9), sandbox.BuildStartSpec{}))
 }
 
+func TestRemove_ARunningBuild_IsLeftToTheControllerOnlyIfItIsEvictable(t *testing.T) {
+	w := newPermissiveWorld(t)
+	for number, evictable := range []bool{true, false} {
+		spec := sandbox.BuildStartSpec{Recipe: &sandbox.BuildRecipe{}, Evictable: evictable}
+		spec.Settings.Metadata = map[string]string{"run": "first"}
+		require.NoError(t, startBuild(w, w.agent(), buildID(number), spec))
+		build, err := w.config.Builds.Find(w.agent(), buildID(number))
+		require.NoError(t, err)
+		build.Status.Phase = v1alpha1.SnapshotRunning
+		require.NoError(t, w.config.Builds.Replace(w.agent(), build))
+
+		deleted, err := removeSnapshot(w, w.agent(), "my-agent", build.Name)
+		require.NoError(t, err)
+		assert.True(t, deleted)
+
+		build, err = w.config.Builds.Find(w.agent(), build.Name)
+		require.NoError(t, err)
+		require.Equal(t, evictable, build != nil)
+		assert.True(t, build == nil || build.Status.Abandoned)
+	}
+}
+
 // largeBuild takes 6 MiB of memory, as about four of the largest requests do.
 var largeBuild = sandbox.BuildStartSpec{Recipe: &sandbox.BuildRecipe{Start: make([]string, 6<<16)}}
 

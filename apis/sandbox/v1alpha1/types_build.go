@@ -57,7 +57,7 @@ type SandboxBuildSpec struct {
 	// keep keeps the template until it is deleted.
 	// +optional
 	Keep bool `json:"keep,omitempty"`
-	// settings are the cpu, memory, disk and noNetwork of the build's sandbox.
+	// settings are the cpu, memory, disk, noNetwork and metadata of the build's sandbox.
 	// +optional
 	Settings SandboxSettings `json:"settings,omitempty"`
 	// recipe is what to build. The build is Pending until it has one.
@@ -203,6 +203,10 @@ type SandboxBuildStatus struct {
 	// stages says how far a build has got that needs several sandboxes.
 	// +optional
 	Stages BuildStages `json:"stages,omitempty,omitzero"`
+	// abandoned is true if the caller of an evictable build has cancelled it. The server deletes such a build as soon
+	// as no equal build waits for it.
+	// +optional
+	Abandoned bool `json:"abandoned,omitempty"`
 }
 
 // BuildStages is what a build keeps from one sandbox to the next.
@@ -337,8 +341,8 @@ type BuildStartSpec struct {
 	// keep keeps the template until it is deleted. Otherwise it expires as any snapshot does.
 	// +optional
 	Keep bool `json:"keep,omitempty"`
-	// settings may have cpu, memory, disk and noNetwork, for the build's sandbox. The first three are also the
-	// template's defaults.
+	// settings may have cpu, memory, disk, noNetwork and metadata, for the build's sandbox. The first three are also
+	// the template's defaults.
 	// +optional
 	Settings SandboxSettings `json:"settings,omitempty"`
 	// recipe is what to build. Beside a dockerfile, it may only have sandbox and skipCache.

@@ -121,8 +121,9 @@ type SandboxClassSpec struct {
 	// +optional
 	Snapshots bool `json:"snapshots,omitempty"`
 	// evaluations is for tasks that were written for Docker. A cpu, memory or disk that a request names is reserved in
-	// full, commands get none of the tool server's variables for convenience, tar keeps no owners in a pod with only
-	// 65,536 user IDs, and the providers for evaluation harnesses use Docker's defaults. It requires fullRoot.
+	// full, commands get none of the tool server's variables for convenience, tar skips the owners beyond the pod's
+	// user IDs, only the largest process is killed at the memory limit, and the providers for evaluation harnesses use
+	// Docker's defaults. It requires fullRoot.
 	// +optional
 	Evaluations bool `json:"evaluations,omitempty"`
 	// transparentNetwork lets programs reach the allowed hosts without proxy variables: the tool server is their name

@@ -320,7 +320,8 @@ type SnapshotRemoveSpec struct {
 	// agentRuntime is the name of the caller's AgentRuntime.
 	AgentRuntime string `json:"agentRuntime"`
 	// snapshot is the name of a Ready snapshot, or the ID of any. Deleting one that is being taken cancels it. It also
-	// deletes the finished builds of this name, and the build with this ID, which cancels that.
+	// deletes the finished builds of this name, and the build with this ID, which cancels that. An evictable build goes
+	// on while an equal build waits for it.
 	Snapshot string `json:"snapshot"`
 }
 

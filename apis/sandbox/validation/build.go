@@ -49,9 +49,12 @@ func ValidateBuildStart(id string, start *sandbox.BuildStart) field.ErrorList {
 		errs = append(errs, field.Forbidden(at.Child("evictable"), "cannot be combined with names or keep: drop them"))
 	}
 	asked := spec.Settings
-	size := sandbox.SandboxSettings{CPU: asked.CPU, Memory: asked.Memory, Disk: asked.Disk, NoNetwork: asked.NoNetwork}
-	if !apiequality.Semantic.DeepEqual(asked, size) {
-		errs = append(errs, field.Forbidden(at.Child("settings"), "a build may set only cpu, memory, disk and noNetwork"))
+	allowed := sandbox.SandboxSettings{
+		CPU: asked.CPU, Memory: asked.Memory, Disk: asked.Disk, NoNetwork: asked.NoNetwork, Metadata: asked.Metadata,
+	}
+	if !apiequality.Semantic.DeepEqual(asked, allowed) {
+		errs = append(errs, field.Forbidden(at.Child("settings"),
+			"a build may set only cpu, memory, disk, noNetwork and metadata"))
 	}
 	if recipe := spec.Recipe; recipe != nil && spec.Dockerfile != nil {
 		if !apiequality.Semantic.DeepEqual(*recipe, sandbox.BuildRecipe{Sandbox: recipe.Sandbox, SkipCache: recipe.SkipCache}) {

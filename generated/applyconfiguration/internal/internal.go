@@ -1563,6 +1563,9 @@ var schemaYAML = typed.YAMLObject(`types:
 - name: omnia.sandbox.v1alpha1.SandboxBuildStatus
   map:
     fields:
+    - name: abandoned
+      type:
+        scalar: boolean
     - name: claimName
       type:
         scalar: string

@@ -22,6 +22,15 @@ const maxMessage = 2 << 10
 
 // advance takes the next step of a build, and writes its status.
 func (r *Reconciler) advance(ctx context.Context, before *v1alpha1.SandboxBuild) error {
+	if before.Status.Abandoned {
+		all, err := r.buildsOf(ctx, before.Namespace)
+		if err != nil {
+			return err
+		}
+		if !lifecycle.IsFollowed(before, all) {
+			return r.Own.Delete(ctx, before, setup.AsRead(before))
+		}
+	}
 	build := before.DeepCopy()
 	status := &build.Status
 	err := r.next(ctx, build)
@@ -79,7 +88,7 @@ func (r *Reconciler) begin(ctx context.Context, build *v1alpha1.SandboxBuild) er
 		return err
 	}
 	build.Status = v1alpha1.SandboxBuildStatus{
-		Phase: v1alpha1.SnapshotRunning, Log: build.Status.Log,
+		Phase: v1alpha1.SnapshotRunning, Log: build.Status.Log, Abandoned: build.Status.Abandoned,
 		StartedAt: cmp.Or(build.Status.StartedAt, &metav1.MicroTime{Time: r.Clock.Now()}),
 	}
 	lifecycle.MoveToUnknownImage(build)
@@ -107,8 +116,10 @@ func (r *Reconciler) follow(ctx context.Context, build *v1alpha1.SandboxBuild) e
 	if len(result.Log.Lines) > 0 {
 		build.Status.Log = result.Log
 	}
+	// The leader may have lost its name, or its caller may have ended its sandbox.
+	wasDisturbed := result.Reason == v1alpha1.ReasonInterrupted || result.Reason == v1alpha1.ReasonOriginLost
 	switch {
-	case !build.Status.SharesResult || result.Reason == v1alpha1.ReasonInterrupted: // perhaps because of its name
+	case !build.Status.SharesResult || wasDisturbed:
 		return r.begin(ctx, build)
 	case result.Phase == v1alpha1.SnapshotFailed:
 		build.Status.FailedStep = result.FailedStep

@@ -6,6 +6,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apiserver/pkg/endpoints/request"
+	"k8s.io/apiserver/pkg/util/dryrun"
+	"k8s.io/client-go/util/retry"
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -13,6 +15,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/recordstore"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/snapshots"
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
@@ -67,7 +70,7 @@ func Remover(store *Builds) snapshots.BuildRemover {
 		for _, build := range all {
 			meant := build.Name == nameOrID || build.Status.Phase.Ended() && slices.Contains(build.Spec.Names, nameOrID)
 			if meant && build.Spec.AgentRuntimeUID == runtime {
-				if err := store.Remove(ctx, build, dryRun); err != nil {
+				if err := cancel(ctx, store, build, dryRun); err != nil {
 					return removed, err
 				}
 				removed = true
@@ -75,4 +78,20 @@ func Remover(store *Builds) snapshots.BuildRemover {
 		}
 		return removed, err
 	}
+}
+
+// cancel deletes a build. If it is evictable and running, the controller does that once no other build waits for it.
+func cancel(ctx context.Context, store *Builds, build *v1alpha1.SandboxBuild, dryRun []string) error {
+	return retry.RetryOnConflict(retry.DefaultRetry, func() error {
+		current, err := store.Find(ctx, build.Name)
+		if current == nil {
+			return err
+		}
+		isShared := current.Spec.Evictable && current.Status.Phase == v1alpha1.SnapshotRunning
+		if !isShared || dryrun.IsDryRun(dryRun) {
+			return store.Remove(ctx, build, dryRun)
+		}
+		current.Status.Abandoned = true
+		return recordstore.Replace(ctx, store.REST, current, internalBuild(current))
+	})
 }

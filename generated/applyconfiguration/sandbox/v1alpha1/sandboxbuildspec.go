@@ -22,7 +22,7 @@ type SandboxBuildSpecApplyConfiguration struct {
 	Names []string `json:"names,omitempty"`
 	// keep keeps the template until it is deleted.
 	Keep *bool `json:"keep,omitempty"`
-	// settings are the cpu, memory, disk and noNetwork of the build's sandbox.
+	// settings are the cpu, memory, disk, noNetwork and metadata of the build's sandbox.
 	Settings *SandboxSettingsApplyConfiguration `json:"settings,omitempty"`
 	// recipe is what to build. The build is Pending until it has one.
 	Recipe *BuildRecipeApplyConfiguration `json:"recipe,omitempty"`

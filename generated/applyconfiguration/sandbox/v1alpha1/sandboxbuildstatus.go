@@ -47,6 +47,9 @@ type SandboxBuildStatusApplyConfiguration struct {
 	ExpiresAt *v1.Time `json:"expiresAt,omitempty"`
 	// stages says how far a build has got that needs several sandboxes.
 	Stages *BuildStagesApplyConfiguration `json:"stages,omitempty"`
+	// abandoned is true if the caller of an evictable build has cancelled it. The server deletes such a build as soon
+	// as no equal build waits for it.
+	Abandoned *bool `json:"abandoned,omitempty"`
 }
 
 // SandboxBuildStatusApplyConfiguration constructs a declarative configuration of the SandboxBuildStatus type for use with
@@ -172,5 +175,13 @@ func (b *SandboxBuildStatusApplyConfiguration) WithExpiresAt(value v1.Time) *San
 // If called multiple times, the Stages field is set to the value of the last call.
 func (b *SandboxBuildStatusApplyConfiguration) WithStages(value *BuildStagesApplyConfiguration) *SandboxBuildStatusApplyConfiguration {
 	b.Stages = value
+	return b
+}
+
+// WithAbandoned sets the Abandoned field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Abandoned field is set to the value of the last call.
+func (b *SandboxBuildStatusApplyConfiguration) WithAbandoned(value bool) *SandboxBuildStatusApplyConfiguration {
+	b.Abandoned = &value
 	return b
 }
