@@ -93,6 +93,10 @@ class Build:
             tuple(parsed.get("cmd", ())),
         )
 
+    async def cancel(self) -> None:
+        """Ends the build. An evictable one goes on while an equal build waits for it."""
+        await self._front.api("delete-snapshot", {"snapshot": self._id})
+
     async def _start(self, file: Path, dockerfile: Mapping[str, object], options: Mapping[str, object]) -> Any:
         given = {name: value for name, value in dockerfile.items() if value}  # An older gateway refuses newer fields.
         request = {**options, "id": self._id, "dockerfile": {**given, "text": _read_dockerfile(file)}}

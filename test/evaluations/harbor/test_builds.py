@@ -8,7 +8,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from support import IMAGE, PLUGIN, kubectl, write_task
+from support import IMAGE, PLUGIN, eventually, kubectl, sandboxes, write_task
 
 TASKS = Path(__file__).with_name("tasks")
 DOCKERFILE = f"""FROM {IMAGE}
@@ -55,6 +55,16 @@ def test_a_failed_build_is_an_error_of_its_task(start_job, tasks):
     assert {error["exception_type"] for error in errors.values()} == {"SandboxBuildFailedError"}
     assert "line 2: RUN exit 3" in errors["failing"]["exception_message"]
     assert "line 2: the instruction RNU" in errors["invalid"]["exception_message"]
+
+
+def test_a_build_ends_with_its_job(start_job, tasks):
+    write_task(tasks / "slow", image=None, environment={"Dockerfile": f"FROM {IMAGE}\nRUN sleep 3600"})
+    job = start_job(tasks)
+    eventually("the build runs", lambda: sandboxes("running", job=job.name, role="build"))
+
+    job.process.terminate()
+
+    eventually("its sandbox has ended", lambda: not sandboxes(job=job.name))
 
 
 @pytest.fixture(scope="module")

@@ -1,6 +1,7 @@
 """Tasks with a Dockerfile, in a class with snapshots."""
 
 import os
+import signal
 from pathlib import Path
 
 import pytest
@@ -9,7 +10,7 @@ from inspect_ai.dataset import Sample
 from inspect_ai.solver import solver
 from inspect_ai.util import sandbox
 from omnia_sandboxes import BuildFailed
-from support import objects, reaches_mirror, started
+from support import TASKS, objects, reaches_mirror, sandboxes, started, wait_for, wait_until_nothing_is_left
 
 FROM = f"FROM {os.environ['TEST_IMAGE_APP']}\n"
 
@@ -62,3 +63,27 @@ async def test_a_failed_build_names_its_step() -> None:
     with pytest.raises(BuildFailed, match=r"(?s)line 2: RUN.*\nwhy"):
         async with started("Dockerfile"):
             pass
+
+
+def test_a_build_shows_its_step_and_ends_with_the_last_run_that_waits_for_it(inspect) -> None:
+    Path("Dockerfile").write_text(FROM + "RUN sleep 3600")
+    command = ("eval", f"{TASKS}@sums", "--sandbox=omnia", "-T", "count=2", "-T", f"compose={Path.cwd()}/Dockerfile")
+
+    def running_builds():
+        return [build["status"] for build in objects("sandboxbuilds") if build["status"]["phase"] == "Running"]
+
+    first = inspect(*command)
+    wait_for("the step in the output", lambda: "RUN sleep 3600" in " ".join(Path("output").read_text().split()))
+    [building] = sandboxes(role="build")
+    second = inspect(*command)
+    wait_for("the second run to join", lambda: any("follows" in status for status in running_builds()))
+
+    first.send_signal(signal.SIGINT)
+    first.wait(300)
+    assert sorted(status.get("abandoned", False) for status in running_builds()) == [False, True]
+    assert [info.session for info in sandboxes("running")] == [building.session]
+
+    second.send_signal(signal.SIGINT)
+    second.wait(300)
+    wait_until_nothing_is_left()
+    assert running_builds() == []

@@ -20,7 +20,9 @@ TREE = r"""each() { find / -xdev -mindepth 1 \( -regex '/\(proc\|sys\|dev\|run\|
 each -exec stat -c '%N %F %a %u:%g'; each -type f -exec stat -c '%n has %h names'; each -type f -exec md5sum"""
 PROCESS = "id -u; id -g; pwd; env"
 # The pod's name, the empty addresses of the API server, and the difference tar-owners.
-OF_RUNTIME = re.compile(r"HOSTNAME=|KUBERNETES_\w+=$|TAR_OPTIONS=--no-same-owner$|NMAP_UNPRIVILEGED=1$")
+OF_RUNTIME = re.compile(
+    r"HOSTNAME=|KUBERNETES_\w+=$|NMAP_UNPRIVILEGED=1$|TAR_OPTIONS=--no-same-owner$|.*/tar' -> .*/sandbox-tools'"
+)
 # The empty folders in which the build's sandbox had the certificates of its egress proxy.
 OF_CERTIFICATES = re.compile(
     r"\S*/(etc(/ssl(/certs)?|/opt|/(chromium|opt/chrome|opt/chrome_for_testing)(/policies(/managed)?)?)?"

@@ -11,8 +11,8 @@ from inspect_ai._util.error import PrerequisiteError
 from inspect_ai.dataset import Sample
 from inspect_ai.solver import solver
 from inspect_ai.util import ComposeConfig, ComposeService, SandboxEnvironmentSpec
-from omnia_sandboxes._evaluations.compose_file import substitute
-from omnia_sandboxes._evaluations.container import Container, Health, Recipe
+from omnia_sandboxes._evaluations.compose_variables import substitute
+from omnia_sandboxes._evaluations.container import Container, Health, Recipe, Tmpfs, Volume
 from omnia_sandboxes._evaluations.harness import members_of
 from omnia_sandboxes.inspect_ai import Healthcheck, OmniaConfig
 from omnia_sandboxes.inspect_ai._task import container_of
@@ -69,6 +69,7 @@ def test_a_whole_file(monkeypatch: pytest.MonkeyPatch) -> None:
         memory="1536Mi",
         disk="10240Mi",
         network=True,
+        own_names=("main",),
         health=Health(("CMD-SHELL", "curl localhost"), interval=1, timeout=0.5, start_period=60, retries=4),
         build=Recipe(Path.cwd()),
         stdin_open=True,
@@ -83,7 +84,24 @@ def test_a_whole_file(monkeypatch: pytest.MonkeyPatch) -> None:
         (service("networks: [a]", "networks: {a: {internal: true}}"), "network", False),
         (service("", "networks: {default: {internal: true}}"), "network", False),
         (service("networks: {a: , b: }", "networks: {a: {internal: true}, b: }"), "network", True),
-        (service("networks: {a: {aliases: [web]}}"), "hosts", (("web", "127.0.0.1"),)),
+        (service("networks: {a: {aliases: [web]}}"), "own_names", ("default", "web")),
+        (service("container_name: '${COMPOSE_PROJECT_NAME}-a'"), "own_names", ("default", "inspect-a")),
+        (service("network_mode: none, container_name: a, hostname: b"), "own_names", ("b",)),
+        (service("links: ['db:store']", "  db: {image: db}"), "depends_on", (("db", "service_started"),)),
+        (service("cpuset: '4,0-2'"), "cpuset", (0, 1, 2, 4)),
+        (service("expose: [53/udp]"), "serves_dns", True),
+        (service("ports: ['127.0.0.1:5353:53', {target: 80}]"), "serves_dns", True),
+        (service("ports: ['53:5353', {published: 53, target: 153}]"), "serves_dns", False),
+        (service("tmpfs: '/a:mode=700,uid=5'"), "volumes", (Volume("/a", tmpfs=Tmpfs("5:0", "700")),)),
+        (
+            service("volumes: [{type: tmpfs, target: /a, tmpfs: {mode: 01777}}]"),
+            "volumes",
+            (Volume("/a", tmpfs=Tmpfs("0:0", "1777")),),
+        ),
+        (service("tmpfs: ['/dev/shm:size=2g']"), "shared_memory", "2048Mi"),
+        (service("tmpfs: ['/dev/shm:size=2g']"), "volumes", ()),
+        (service("command: a b && c"), "cmd", ("a", "b")),
+        (service(r"""command: 'sh -c "echo \$$i"'"""), "cmd", ("sh", "-c", "echo $i")),
         (service("", "  db: {image: db, x-default: true}"), "name", "db"),
         (service("cpus: 2"), "cpu", 2),
         (service("cpus: 0"), "cpu", None),
@@ -132,11 +150,20 @@ def test_variables(text: str, expected: str) -> None:
         (service("depends_on: {db: {condition: ready}}"), "depends_on.db.condition is 'ready'"),
         (service("", "".join(f"  s{n}: {{image: a}}\n" for n in range(16))), "17 services"),
         ("services: {a: {image: a}, b: {image: b}}", "no service named default"),
-        (service("volumes: ['.:/app']"), "the writable mount of . is not supported"),
+        (
+            service("volumes: ['.:/a']", "  db: {image: db, volumes: ['./compose.yaml:/b:ro']}"),
+            "the writable mount of . is shared by db:/b, default:/a",
+        ),
+        (service("links: ['a:b']", "  a: {image: a}\n  b: {image: b}"), "links gives a the name b"),
+        (service("links: [db]"), "depends on db, which is not defined"),
+        (service("cpuset: 3-1"), "cpuset is '3-1'"),
+        (service("hostname: 'a b'"), "the service has the name 'a b'"),
         (service("volumes: ['/etc:/app:ro']"), "the mount of /etc is not supported"),
         (service("volumes: ['./absent:/app:ro']"), "needs a file or a folder"),
         (service("volumes: ['.:/a/..:ro']"), "give an absolute path below /"),
-        (service("volumes: [{type: tmpfs, target: /a}]"), "tmpfs is not supported"),
+        (service("volumes: [{type: npipe, target: /a}]"), "npipe is not supported"),
+        (service("tmpfs: '/a:ro'"), "ro is not supported for the volume at /a"),
+        (service("tmpfs: '/a:uid=$$(id)'"), "invalid uid, gid or mode"),
         (service("volumes: ['v:/a:nocopy']"), "nocopy is not supported"),
         (service("volumes: ['v:/a']", "volumes: {v: {external: true}}"), "volume v is external"),
         (service("", "include: [compose.yaml]"), "includes itself"),
@@ -156,7 +183,7 @@ def test_variables(text: str, expected: str) -> None:
         (service("deploy: {replicas: 2}"), "deploy.replicas is not supported"),
         (service("deploy: {resources: {limits: {pids: 9}}}"), "deploy.resources.limits.pids is not supported"),
         (service("command: server, restart: often"), "restart is 'often'"),
-        (service("extra_hosts: [shop]"), "extra_hosts or hostname has 'shop'"),
+        (service("extra_hosts: [shop]"), "extra_hosts has 'shop'"),
         (service("ulimits: {nofile: many}"), "ulimits.nofile is 'many'"),
         (service("ulimits: {nice: 1}"), "ulimits.nice is not supported"),
         (service("environment: {A: [1]}"), "environment has a list"),
@@ -185,15 +212,21 @@ def test_a_refusal_names_its_cause(text: str, named: str) -> None:
         resolve(text)
 
 
+@pytest.mark.parametrize(("line", "named"), [("B='s3cret", "B lacks its closing quote"), ("B s3cret", "NAME=value")])
+def test_an_invalid_env_file_is_refused_by_its_line_and_without_its_values(line: str, named: str) -> None:
+    Path(".env").write_text(f"A=1\n{line}\n")
+    with pytest.raises(PrerequisiteError, match=f"line 2 of .*env: .*{named}") as refusal:
+        resolve(service(""))
+    assert "s3cret" not in str(refusal.value)
+
+
 @pytest.mark.parametrize(
     ("keys", "names"),
     [
         ("mem_limit: 1g, memswap_limit: 1024m, extra_hosts: ['a:127.0.0.1'], runtime: runc", []),
         ("mem_limit: 1g, memswap_limit: 2g", ["memswap_limit"]),
-        (
-            "ports: ['80'], cpuset: '0', memswap_limit: -1, hostname: a",
-            ["ports", "cpuset", "memswap_limit", "hostname"],
-        ),
+        ("ports: ['80'], cpuset: '0', memswap_limit: -1, hostname: a", ["ports", "memswap_limit", "hostname"]),
+        ("volumes: ['.:/a'], tmpfs: /b", ["copied-mount", "tmpfs"]),
         ("extra_hosts: ['a:host-gateway', 'b:10.0.0.1']", ["host-gateway", "extra_hosts"]),
     ],
 )
@@ -255,3 +288,4 @@ def test_an_evaluation_is_refused_before_any_sample_runs(files: dict[str, str], 
     assert log.status == "error"
     assert named in log.error.message
     assert solved == []
+    assert "Traceback" not in log.error.traceback_ansi

@@ -69,7 +69,7 @@ def their_service(config, name):
         "shm": int(service.get("shm_size", 0)),
         "network": any(not config["networks"][each].get("internal") for each in service.get("networks", {})),
         "env": {key: value for key, value in service.get("environment", {}).items() if value is not None},
-        "hosts": sorted(hosts + ([(service["hostname"], "127.0.0.1")] if alone and "hostname" in service else [])),
+        "hosts": sorted(hosts),
         "ulimits": {key: (v["soft"], v["hard"]) if isinstance(v, dict) else (v, v) for key, v in ulimits.items()},
         "restart": service.get("restart", "no"),
         "health": service.get("healthcheck", {}).get("test", []),

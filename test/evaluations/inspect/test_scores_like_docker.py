@@ -3,6 +3,7 @@
 import asyncio
 import os
 import re
+import shlex
 import subprocess
 from pathlib import Path
 
@@ -14,11 +15,12 @@ from inspect_ai.log import read_eval_log
 from inspect_ai.scorer import match
 from inspect_ai.solver import solver
 from inspect_ai.util import sandbox
-from omnia_sandboxes import SandboxError
+from omnia_sandboxes import Client, Sandbox, SandboxError
 from omnia_sandboxes.inspect_ai import OmniaConfig
-from support import kubectl, pods_of, started
+from support import kubectl, pods_of, started, wait_for
 
 IMAGES = os.environ["TEST_IMAGES"]
+NAMESPACE = os.environ["OMNIA_SANDBOX_NAMESPACE"]
 WHO = "echo $(id -un) / $(cat /tmp/entered)"
 
 
@@ -78,8 +80,9 @@ def differences(log):
     return {each["name"]: each["detail"] for event in events for each in event.data["differences"]}
 
 
-def test_a_task_without_a_configuration_gets_inspects_image_once_that_is_accepted(use):
+def test_a_task_without_a_configuration_gets_inspects_image_once_that_is_accepted(use, capsys):
     assert "OMNIA_SANDBOX_ACCEPT=no-configuration" in refusal(evaluate("python"))
+    assert "Traceback" not in capsys.readouterr().out
     use(accept="no-configuration")
     assert score(evaluate("python")) == 1
 
@@ -128,10 +131,13 @@ def test_without_strict_mode_an_ordinary_class_only_reports(use, capsys):
     log = evaluate(WHO, "root /")
 
     assert score(log) == 1
-    assert differences(log).keys() == {"defaults", "network", "reservation", "ports", "size", "variables", "tar-owners"}
+    of_every_sandbox = {"capabilities", "cpu-variables", "pid-1", "pod"}
+    of_class = {"network", "reservation", "size", "variables", "tar-owners"}
+    assert differences(log).keys() == {"defaults", "ports", *of_class, *of_every_sandbox}
     printed = capsys.readouterr().err
     for words in ("Docker would build it", "USER www-data, ENTRYPOINT or CMD, HEALTHCHECK", "only 100m of 2 cpu"):
         assert words in printed
+    assert "pid-1" not in printed
 
 
 def test_a_refused_host_is_stored_with_the_sample(use):
@@ -161,6 +167,27 @@ def test_a_class_with_proxy_variables_gets_a_warning_whose_command_mends_it(use,
     log = evaluate(has_variables, "0")
     assert score(log) == 1
     assert "proxy-variables" not in differences(log)
+
+
+def test_a_sample_without_a_size_says_that_a_busy_node_has_starved_it(caplog):
+    compose("app", "cpuset: '0'")
+    spin = "timeout 5 sh -c 'while :; do :; done'; echo right"
+    runtime = os.environ["OMNIA_SANDBOX_RUNTIME"]
+    with Sandbox.create(
+        runtime, image=f"{IMAGES}/app", cpu=0.5, client=Client.from_kubeconfig(namespace=NAMESPACE)
+    ) as other:
+        other.commands.run("taskset -c 0 sh -c 'while :; do :; done'", background=True)
+        log = evaluate(spin)
+    assert re.match(r"the sandbox has waited \d", differences(log)["starved"])
+    assert "--cpu-request 1" in caplog.text
+
+
+def test_the_command_in_the_refusal_of_an_image_allows_it(use):
+    Path("Dockerfile").write_text("FROM sandbox.omnia/tasks/app:dev")
+    use(accept="unread-image")
+    command = re.search(r"kubectl patch .*?\]'", refusal(evaluate("echo right")))[0]
+    subprocess.run(shlex.split(command), check=True)
+    wait_for("the class to allow the image", lambda: evaluate("echo right").status == "success")
 
 
 def test_an_omnia_config_keeps_its_meaning():
@@ -243,6 +270,8 @@ async def test_shm_ulimits_and_restart_are_honoured(image):
     [
         ("ulimits: {nofile: {soft: 100, hard: 4000000000}}", "nofile is lowered"),
         ("restart: always, command: [sh, -c, exit 3], healthcheck: {test: 'false'}", "has exited with 3"),
+        ("cpuset: 0-999", "cpuset: the task asks for 1000 particular CPUs"),
+        ("expose: [53]", "dns-port"),
         ("healthcheck: {interval: 1s}", "healthcheck.test is missing"),
     ],
 )
@@ -258,7 +287,8 @@ async def test_extra_hosts_hold_despite_the_proxy(use):
     url = os.environ["TEST_MIRROR_URL"]
     keys = f"hostname: shop, extra_hosts: ['{url.split('/')[2]}:127.0.0.1']"
     async with started(compose("app", keys, network="bridge")) as environment:
-        assert (await output(environment, "getent hosts shop")).split() == ["127.0.0.1", "shop"]
+        own_address = await output(environment, "hostname -i")
+        assert (await output(environment, "getent hosts shop")).split() == [own_address, "shop"]
         assert (await output(environment, "getent hosts 127.0.0.1")).split()[1] == "localhost"
         assert await output(environment, f"curl --silent --fail {url}/Packages; echo $?") == "7"
 

@@ -23,7 +23,7 @@ func TestEvaluations_Oracles(t *testing.T) {
 			"docker.io,ghcr.io,mcr.microsoft.com,registry.rocket.chat")
 		prepare := fmt.Sprintf("export OMNIA_SANDBOX_STRICT=1 TEST_COMPOSE=%q TEST_EVALUATIONS=%q\n",
 			compose, evaluations)
-		evaluation.RunsPytest(e, "inspect", inspect, prepare, "-rP test_reads_like_docker.py")
+		evaluation.RunsPytest(e, "inspect", inspect, prepare, "-rP test_reads_like_docker.py test_text_like_docker.py")
 	})
 	t.Run("builds", func(t *testing.T) {
 		e := e.In(t)

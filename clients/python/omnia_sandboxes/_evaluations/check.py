@@ -14,6 +14,7 @@ from . import compose, harness
 from .container import Container, Image, Recipe
 from .differences import Difference, Policy, some
 from .registry import Registries, Unreadable
+from .shared import Shared
 
 # The server's SandboxPlan. It is empty if the server cannot tell.
 Plan = Mapping[str, Any]
@@ -21,6 +22,16 @@ _PROXY = Difference("proxy", "the internet is behind a proxy, which passes only 
 _VARIABLES = Difference("proxy-variables", "programs that ignore the proxy variables cannot reach the allowed hosts")
 _HOSTS_FILE = Difference("service-names", "services find each other neither by DNS nor by what hostname prints")
 _NAME_SERVER = Difference("name-server", "port 53 of 127.0.0.11 is taken, so no server can bind it on all addresses")
+_DNS_PORT = Difference("dns-port", "the service declares port 53, and cannot bind it on all addresses")
+_CERTIFICATES = Difference(
+    "certificates", "the sandbox has the certificates of the egress proxy, and variables for them"
+)
+_OF_EVERY_SANDBOX = (
+    Difference("capabilities", "root cannot create devices or raw sockets, so ping fails"),
+    Difference("cpu-variables", "nproc and variables such as OMP_NUM_THREADS follow the CPU limit"),
+    Difference("pid-1", "PID 1 is the tool server and not the task's command, and the sandbox ends with it"),
+    Difference("pod", "the sandbox has a limited disk, and the files, variables, port and interface of its pod"),
+)
 
 
 @dataclass(frozen=True)
@@ -56,7 +67,7 @@ class Checker:
         self.policy = Policy()
         self._run = run
         self._registries = Registries()
-        self._answers = harness.Shared()
+        self._answers = Shared()
 
     async def check(self, asked: Container) -> Checked:
         """Raises a SandboxError if the class does not permit the container, or its Dockerfile cannot be built."""
@@ -77,7 +88,7 @@ class Checker:
         for hosts in asked.allow_lists:
             await self._answers.get(("hosts", hosts), partial(self._run.plan, {"hosts": _settings.host_list(hosts)}))
         docker_defaults = not asked.native and (in_group or self.policy.strict or plan.get("evaluations", False))
-        found = [] if asked.native else [*asked.differences, *_of_class(asked, plan)]
+        found = [] if asked.native else [*asked.differences, *_of_class(asked, plan), *_OF_EVERY_SANDBOX]
         if in_group and not plan.get("transparentNetwork"):
             found.append(_HOSTS_FILE)
             asked = replace(asked, hostname=None)
@@ -199,9 +210,11 @@ def _of_class(asked: Container, plan: Plan) -> Iterator[Difference]:
     elif asked.network:
         yield from _of_allow_lists(asked, plan)
     if plan.get("transparentNetwork"):
-        yield _NAME_SERVER
-    elif plan.get("hosts") or plan.get("allPublicHosts"):
-        yield _VARIABLES
+        yield _DNS_PORT if asked.serves_dns else _NAME_SERVER
+    if plan.get("hosts") or plan.get("allPublicHosts"):
+        yield _CERTIFICATES
+        if not plan.get("transparentNetwork"):
+            yield _VARIABLES
     if not plan.get("fullRoot"):
         yield Difference("root", "the class lacks full root, so the image's own user and folder do not apply")
     if not plan.get("evaluations"):
@@ -210,7 +223,8 @@ def _of_class(asked: Container, plan: Plan) -> Iterator[Difference]:
     requests = {**limits, **plan["resources"].get("requests", {})}
     for resource, named in (("cpu", asked.cpu), ("memory", asked.memory)):
         if named is None and resource in limits:
-            yield Difference("size", f"{resource} is limited to {limits[resource]}, and Docker would not limit it")
+            sizes = f"only {requests[resource]} is reserved, and Docker would not limit it to {limits[resource]}"
+            yield Difference("size", f"the task names no {resource}: {sizes}")
         elif named is not None and _settings.amount(requests[resource]) != _settings.amount(limits[resource]):
             share = f"only {requests[resource]} of {limits[resource]} {resource} is reserved"
             yield Difference("reservation", f"{share}, so a full node causes timeouts")

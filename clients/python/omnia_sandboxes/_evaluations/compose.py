@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ipaddress
 import re
-import shlex
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
@@ -15,16 +14,19 @@ from . import compose_links as links
 from .compose_file import (
     File,
     as_compose,
+    as_list,
     as_mapping,
+    cpu_list,
     is_true,
     nested,
     number,
     seconds,
     size_in_bytes,
-    variables_in,
 )
-from .compose_volumes import refuse_shared, volumes_of
-from .container import Container, Health, Pairs, Recipe, Ulimit, Words
+from .compose_variables import read_env_file
+from .compose_volumes import refuse_shared, shared_memory_of, volumes_of
+from .compose_words import split
+from .container import Container, Health, Pairs, Recipe, Ulimit, Volume, Words
 from .differences import Difference
 from .shell import ULIMITS
 
@@ -56,13 +58,15 @@ _HONOURED = {
     "volumes",
     "depends_on",
     "container_name",
+    "links",
+    "tmpfs",
+    "cpuset",
 }
-_REPORTED = {"ports", "cpuset", "memswap_limit"}
+_REPORTED = {"ports", "expose", "memswap_limit"}
 # These do not change what a command sees.
 _IGNORED = {
     "pull_policy",
     "init",
-    "expose",
     "labels",
     "logging",
     "stop_grace_period",
@@ -89,6 +93,7 @@ _ARCHITECTURES = {
     "linux/arm64/v8": "aarch64",
 }
 _BUILD_KEYS = {"context", "dockerfile", "args", "target", "tags", "labels", "cache_from", "cache_to", "pull"}
+_HOST_NAME = r"[\w.-]+"
 _HOST_GATEWAY = "host-gateway"
 _NO_SUBNET = Difference("services", "services share no subnet, and lack ping and names such as SERVICE.NETWORK")
 
@@ -129,10 +134,9 @@ def _container(file: File, name: str) -> Container:
     limits = nested(service, "deploy", "resources", "limits")
     cpus = service.get("cpus") or limits.get("cpus")
     memory = _quantity("the memory limit", service.get("mem_limit") or limits.get("memory"))
-    hosts = _hosts(service, links.loopback_names(file, name))
+    hosts = _hosts(service)
     volumes = volumes_of(file, name)
-    copies = [Difference("copied-mount", f"root can change the copy at {v.target}") for v in volumes if v.source]
-    differences = [*_differences(service, memory, hosts), *copies]
+    differences = [*_differences(service, memory, hosts), *_differences_of_volumes(volumes)]
     hostname = links.member_hostname(file, name)
     if not hostname and (ignored := service.get("hostname")):
         detail = f"{ignored} leads to the sandbox, but the command hostname prints another name"
@@ -144,7 +148,7 @@ def _container(file: File, name: str) -> Container:
         cpu=number("cpus", cpus or 0) or None,
         memory=memory,
         disk=_quantity("storage_opt.size", nested(service, "storage_opt").get("size")),
-        shared_memory=_quantity("shm_size", service.get("shm_size")),
+        shared_memory=_quantity("shm_size", shared_memory_of(file, name)),
         network=links.reaches_outside(file, name),
         user=service.get("user") or None,
         working_dir=service.get("working_dir") or None,
@@ -156,6 +160,9 @@ def _container(file: File, name: str) -> Container:
         health=healthcheck(nested(service, "healthcheck")),
         architecture=_ARCHITECTURES.get(service.get("platform") or ""),
         hosts=tuple((host, address) for host, address in hosts if address != _HOST_GATEWAY),
+        own_names=_own_names(file, name),
+        serves_dns=_declares_port(service, 53),
+        cpuset=cpu_list("cpuset", service.get("cpuset") or ""),
         ulimits=tuple(_ulimit(*item) for item in sorted(nested(service, "ulimits").items())),
         volumes=volumes,
         hostname=hostname,
@@ -176,8 +183,6 @@ def with_values_of_compose(container: Container) -> Container:
 def _differences(service: Mapping[str, Any], memory: str | None, hosts: Pairs) -> Iterator[Difference]:
     if service.get("ports"):
         yield Difference("ports", "no port is published on this machine")
-    if service.get("cpuset"):
-        yield Difference("cpuset", "the sandbox may run on any of its node's CPUs")
     if (swap := service.get("memswap_limit")) == "-1" or _quantity("memswap_limit", swap) not in (None, memory):
         yield Difference("memswap_limit", "the sandbox has no swap")
     for host, address in hosts:
@@ -185,6 +190,14 @@ def _differences(service: Mapping[str, Any], memory: str | None, hosts: Pairs) -
             yield Difference("host-gateway", f"{host} does not lead to this machine")
         elif not (ip := ipaddress.ip_address(address)).is_loopback and not ip.is_unspecified:
             yield Difference("extra_hosts", f"{host} has the address {address}, which the sandbox may not reach")
+
+
+def _differences_of_volumes(volumes: tuple[Volume, ...]) -> Iterator[Difference]:
+    for volume in volumes:
+        if volume.source:
+            yield Difference("copied-mount", f"{volume.target} is a copy, which root can change for this sample alone")
+        elif volume.tmpfs:
+            yield Difference("tmpfs", f"{volume.target} is an ordinary folder, without a size limit or noexec")
 
 
 def _refusals(service: Mapping[str, Any]) -> Iterator[str]:
@@ -227,7 +240,9 @@ def _quantity(key: str, text: object) -> str | None:
 
 
 def _environment(service: Mapping[str, Any], folder: Path, variables: Mapping[str, str]) -> dict[str, str]:
-    environment: dict[str, str] = {}
+    entries = _entries("environment", service.get("environment"))
+    own = _assignments(entries, variables)
+    of_files: dict[str, str] = {}
     files = service.get("env_file") or []
     for entry in files if isinstance(files, list) else [files]:
         options = entry if isinstance(entry, dict) else {"path": entry}
@@ -236,19 +251,25 @@ def _environment(service: Mapping[str, Any], folder: Path, variables: Mapping[st
         file = folder / str(options.get("path"))
         if not file.is_file() and is_true(options.get("required", True)):
             raise ValueError(f"the env_file {file} does not exist")
-        environment.update(variables_in(file))
+        of_files = read_env_file(file, {**own, **variables}, of_files)
+    # A name without a value unsets the variable, if there is none to pass on.
+    return {**{name: value for name, value in of_files.items() if name not in entries}, **own}
 
-    return {**environment, **_assignments("environment", service.get("environment"), variables)}
 
-
-def _assignments(key: str, entries: object, variables: Mapping[str, str]) -> dict[str, str]:
-    """Reads a mapping, or a list of NAME=value. A name alone passes the variable on."""
+def _entries(key: str, entries: object) -> dict[str, str | None]:
+    """Reads a mapping, or a list of NAME=value."""
     if isinstance(entries, list):
         parts = (str(entry).partition("=") for entry in entries)
-        entries = {name: value if equals else None for name, equals, value in parts}
-    values = {name: variables.get(name) if value is None else value for name, value in as_mapping(key, entries).items()}
+        return {name: value if equals else None for name, equals, value in parts}
+    values = as_mapping(key, entries)
     if not all(isinstance(value, (str, type(None))) for value in values.values()):
         raise ValueError(f"{key} has a list or a mapping as a value: put it in quotes")
+    return values
+
+
+def _assignments(entries: Mapping[str, str | None], variables: Mapping[str, str]) -> dict[str, str]:
+    """A name without a value passes the variable on."""
+    values = {name: variables.get(name) if value is None else value for name, value in entries.items()}
     return {name: value for name, value in values.items() if value is not None}
 
 
@@ -261,7 +282,7 @@ def _build(definition: object, file: File) -> Recipe:
         refusal = f"build.{others[0]} is not supported (give only context, dockerfile, args and target)"
     elif not (context / dockerfile).is_file():
         refusal = f"the Dockerfile {context / dockerfile} does not exist"
-    args = _assignments("build.args", options.get("args"), file.variables)
+    args = _assignments(_entries("build.args", options.get("args")), file.variables)
     target = str(options.get("target") or "")
     return Recipe(context, dockerfile, tuple(sorted(args.items())), target or None, refusal=refusal)
 
@@ -270,7 +291,7 @@ def _words(key: str, value: object) -> Words | None:
     if value is None:
         return None
     try:
-        return tuple(map(str, value) if isinstance(value, list) else shlex.split(str(value)))
+        return tuple(map(str, value) if isinstance(value, list) else split(str(value)))
     except ValueError as error:
         raise ValueError(f"{key} cannot be split into words: {error}") from None
 
@@ -283,20 +304,33 @@ def _restart(policy: object) -> str:
     return str(policy)
 
 
-def _hosts(service: Mapping[str, Any], own_names: Words) -> Pairs:
+def _hosts(service: Mapping[str, Any]) -> Pairs:
     """Reads extra_hosts as a mapping or as a list of NAME=ADDRESS or NAME:ADDRESS."""
     entries = service.get("extra_hosts") or []
     if not isinstance(entries, list):
         by_name = as_mapping("extra_hosts", entries).items()
         entries = [f"{name}={ip}" for name, ips in by_name for ip in (ips if isinstance(ips, list) else [ips])]
-    entries = [*entries, *(f"{name}=127.0.0.1" for name in own_names)]
     hosts = []
     for entry in entries:
-        match = re.fullmatch(r"([\w.-]+)[=:]\[?([0-9A-Fa-f.:]+|host-gateway)]?", str(entry))
+        match = re.fullmatch(rf"({_HOST_NAME})[=:]\[?([0-9A-Fa-f.:]+|host-gateway)]?", str(entry))
         if not match:
-            raise ValueError(f"extra_hosts or hostname has {entry!r}: give a host's name and an IP address")
+            raise ValueError(f"extra_hosts has {entry!r}: give a host's name and an IP address")
         hosts.append((match[1], match[2]))
     return tuple(hosts)
+
+
+def _declares_port(service: Mapping[str, Any], port: int) -> bool:
+    entries = [entry for key in ("ports", "expose") for entry in as_list(key, service.get(key))]
+    targets = (entry.get("target") if isinstance(entry, dict) else entry for entry in entries)
+    return any(re.fullmatch(rf"(.*:)?{port}(/\w+)?", str(target)) for target in targets)
+
+
+def _own_names(file: File, name: str) -> Words:
+    names = links.own_names(file, name)
+    for each in names:
+        if not re.fullmatch(_HOST_NAME, each):
+            raise ValueError(f"the service has the name {each!r}: use only letters, digits, dots and hyphens")
+    return names
 
 
 def _ulimit(name: str, value: object) -> Ulimit:

@@ -1,4 +1,4 @@
-"""Reads the text of a compose file as Docker Compose does: its YAML, variables, includes and units."""
+"""Reads the text of a compose file as Docker Compose does: its YAML, includes and units."""
 
 from __future__ import annotations
 
@@ -11,10 +11,9 @@ from pathlib import Path
 from typing import Any
 
 import yaml
-from dotenv import dotenv_values
 
-_VARIABLE = re.compile(r"\$(?:(?P<dollar>\$)|(?P<name>[A-Za-z_]\w*)|\{)", re.ASCII)
-_EXPRESSION = re.compile(r"([A-Za-z_]\w*)(?:(:?)([-+?])(.*))?", re.ASCII | re.DOTALL)
+from .compose_variables import read_env_file, substitute
+
 _SIZE = re.compile(r"(\d+(?:\.\d+)?) ?(?:([kmgt])i?)?b?", re.IGNORECASE)
 _NOT_TEXT = re.compile(r"(True|TRUE|False|FALSE|[-+]?(0[xob][\da-fA-F]+|(\d[\d_]*\.?\d*|\.\d+)([eE][-+]?\d+)?))$")
 _DURATION_PART = re.compile(r"(\d+(?:\.\d+)?)(us|ms|s|m|h)")
@@ -25,11 +24,18 @@ _MAX_INCLUDE_DEPTH = 10
 
 
 class File:
-    """A compose file with all that it includes. Its variables have been substituted."""
+    """A compose file with all that it includes. Its variables have been substituted.
 
-    def __init__(self, text: str, folder: Path, variables: Mapping[str, str], depth: int = 0) -> None:
+    project is Compose's --project-name. The harnesses choose a random one, so no task can depend on its value.
+    """
+
+    def __init__(
+        self, text: str, folder: Path, variables: Mapping[str, str], project: str = "", depth: int = 0
+    ) -> None:
         self.folder = folder
-        self.variables = {**variables_in(folder / ".env"), **variables}
+        self.variables = {**read_env_file(folder / ".env", variables), **variables}
+        if project:
+            self.variables["COMPOSE_PROJECT_NAME"] = project
         document = as_mapping("the document", load(text, self.variables))
         for key in document:
             if key not in _TOP_LEVEL and not key.startswith("x-"):
@@ -52,7 +58,7 @@ class File:
         if depth > _MAX_INCLUDE_DEPTH:
             raise ValueError(f"{path} includes itself, or is more than {_MAX_INCLUDE_DEPTH} includes deep")
         folder = self.folder / str(options.get("project_directory") or path.parent)
-        return File(path.read_text("utf-8"), folder, self.variables, depth)
+        return File(path.read_text("utf-8"), folder, self.variables, depth=depth)
 
     def _add(self, other: File) -> None:
         for name, service in other.services.items():
@@ -120,49 +126,6 @@ def load(text: str, variables: Mapping[str, str]) -> Any:
     return resolve(_parse(text))
 
 
-def substitute(text: str, variables: Mapping[str, str]) -> str:
-    """Replaces $NAME, ${NAME}, ${NAME:-default}, ${NAME:+alternative}, ${NAME:?error} and $$."""
-    result = ""
-    position = 0
-    while match := _VARIABLE.search(text, position):
-        result += text[position : match.start()]
-        position = match.end()
-        if match["dollar"]:
-            result += "$"
-        elif match["name"]:
-            result += variables.get(match["name"], "")
-        else:
-            end = _closing_brace(text, position)
-            result += _evaluate(text[position:end], variables)
-            position = end + 1
-    return result + text[position:]
-
-
-def _closing_brace(text: str, start: int) -> int:
-    depth = 1
-    for index in range(start, len(text)):
-        depth += {"{": 1, "}": -1}.get(text[index], 0)
-        if depth == 0:
-            return index
-    raise ValueError(f"{text!r} lacks a closing brace: write $$ for a dollar sign")
-
-
-def _evaluate(expression: str, variables: Mapping[str, str]) -> str:
-    match = _EXPRESSION.fullmatch(expression)
-    if not match:
-        raise ValueError(f"${{{expression}}} is not a valid variable: write $$ for a dollar sign")
-    name, colon, operator, argument = match.groups()
-    value = variables.get(name, "")
-    is_set = bool(value) if colon else name in variables
-    if operator == "+":
-        return substitute(argument, variables) if is_set else ""
-    if is_set or not operator:
-        return value
-    if operator == "?":
-        raise ValueError(f"the variable {name} is required: {substitute(argument, variables) or 'set it'}")
-    return substitute(argument, variables)
-
-
 def as_list(key: str, value: object) -> list[Any]:
     if value is not None and not isinstance(value, list):
         raise ValueError(f"{key} is not a list")
@@ -183,11 +146,6 @@ def nested(mapping: Mapping[str, Any], *keys: str) -> Mapping[str, Any]:
 
 def is_true(value: object) -> bool:
     return str(value).lower() in ("true", "yes", "on", "y")
-
-
-def variables_in(file: Path) -> dict[str, str]:
-    values = dotenv_values(file) if file.is_file() else {}
-    return {name: value for name, value in values.items() if value is not None}
 
 
 def size_in_bytes(key: str, text: object) -> int:
@@ -211,3 +169,15 @@ def number(key: str, text: object) -> float:
     if not re.fullmatch(r"\d+(\.\d*)?|\.\d+", str(text)):
         raise ValueError(f"{key} is {text!r}: give a number")
     return float(str(text))
+
+
+def cpu_list(key: str, text: object) -> tuple[int, ...]:
+    """Reads a list of CPUs in the kernel's format, which may be empty."""
+    cpus: set[int] = set()
+    for part in str(text).split(",") if text else ():
+        match = re.fullmatch(r"([0-9]{1,4})(?:-([0-9]{1,4}))?", part)
+        found = range(int(match[1]), int(match[2] or match[1]) + 1) if match else ()
+        if not found:
+            raise ValueError(f"{key} is {text!r}: give CPUs such as 0-3 or 0,2")
+        cpus.update(found)
+    return tuple(sorted(cpus))

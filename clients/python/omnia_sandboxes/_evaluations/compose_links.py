@@ -29,7 +29,17 @@ def _aliases(attachment: Mapping[str, Any]) -> list[str]:
     return [str(alias) for alias in as_list("aliases", attachment.get("aliases"))]
 
 
+def _links(file: File, name: str) -> list[tuple[str, str]]:
+    """Returns the services that this one links to, each with the name that it uses for it."""
+    parts = (str(link).partition(":") for link in as_list("links", file.services[name].get("links")))
+    return [(target, alias or target) for target, _, alias in parts]
+
+
 def refusals(file: File, name: str) -> Iterator[str]:
+    for target, alias in _links(file, name):  # In Docker only this service would see the alias, and here all do.
+        others = (other for other in file.services if other != target)
+        if any(alias in names for other in others for _, names in networks(file, other)):
+            yield f"links gives {target} the name {alias}, which another service has too (choose another)"
     for network, attachment in _attachments(file, name).items():
         definition = file.networks.get(network, {})
         for key in sorted(attachment.keys() - {"aliases"}):
@@ -50,6 +60,7 @@ def networks(file: File, name: str) -> tuple[tuple[str, Words], ...]:
     """Returns each network of a service, with the names that Docker's DNS would give it there."""
     service = file.services[name]
     everywhere = [name, *(str(service[key]) for key in ("container_name", "hostname") if service.get(key))]
+    everywhere += [alias for other in file.services for target, alias in _links(file, other) if target == name]
     found = []
     for network, attachment in _attachments(file, name).items():
         names = {*everywhere, *_aliases(attachment)} - {"localhost"}
@@ -66,13 +77,12 @@ def member_hostname(file: File, name: str) -> str | None:
     return hostname if is_usable else None
 
 
-def loopback_names(file: File, name: str) -> Words:
+def own_names(file: File, name: str) -> Words:
     """Returns the names by which a service reaches itself, unless a group provides them."""
-    attachments = _attachments(file, name).values()
-    if attachments and len(file.services) > 1:
+    if len(file.services) > 1 and _attachments(file, name):
         return ()
-    hostname = file.services[name].get("hostname")
-    return tuple(filter(None, [hostname, *(alias for each in attachments for alias in _aliases(each))]))
+    on_networks = {each for _, names in networks(file, name) for each in names}
+    return tuple(sorted({*on_networks, str(file.services[name].get("hostname") or "")} - {"", "localhost"}))
 
 
 def dependencies(file: File) -> dict[str, Pairs]:
@@ -86,7 +96,8 @@ def dependencies(file: File) -> dict[str, Pairs]:
 
 
 def _depends_on(file: File, name: str) -> Iterator[tuple[str, str]]:
-    for other, options in _entries("depends_on", file.services[name].get("depends_on")).items():
+    linked: dict[str, dict[str, Any]] = {target: {} for target, _ in _links(file, name)}
+    for other, options in {**linked, **_entries("depends_on", file.services[name].get("depends_on"))}.items():
         condition = options.get("condition", STARTED)
         if condition not in CONDITIONS:
             raise ValueError(f"depends_on.{other}.condition is {condition!r}: give one of {', '.join(CONDITIONS)}")

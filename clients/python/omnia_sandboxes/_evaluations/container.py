@@ -83,11 +83,20 @@ class Ulimit(NamedTuple):
     hard: int
 
 
+class Tmpfs(NamedTuple):
+    """Without a mode, it has that of the image's folder."""
+
+    owner: str = "0:0"
+    mode: str = ""
+
+
 class Volume(NamedTuple):
     """A folder of the container's own, or with a source the copy of a task's file or folder."""
 
     target: str
     source: Path | None = None
+    # If it is set, the folder stands in for a tmpfs, and starts empty.
+    tmpfs: Tmpfs | None = None
 
 
 @dataclass(frozen=True)
@@ -117,6 +126,11 @@ class Container:
     architecture: str | None = None
     # Pairs of a name and its address.
     hosts: Pairs = ()
+    # The names by which the only service of a task reaches itself.
+    own_names: Words = ()
+    # Whether it declares port 53.
+    serves_dns: bool = False
+    cpuset: tuple[int, ...] = ()
     ulimits: tuple[Ulimit, ...] = ()
     volumes: tuple[Volume, ...] = ()
     # The next four are for a task with several services. Its main service has all the others.

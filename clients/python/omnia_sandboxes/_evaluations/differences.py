@@ -16,6 +16,7 @@ EXAMPLES = 3
 TASKS_OF_ERROR = 30
 
 _NEW_CLASS = "Use a class from kubectl sandbox init --evaluations."
+_MORE_CPU = "Name cpus in the task, or use a class from kubectl sandbox init --evaluations --cpu-request 1."
 _MORE_IDS = "Raise the kubelet's userNamespaces.idsPerPod."
 
 
@@ -24,6 +25,8 @@ class Kind(NamedTuple):
     remedy: str = ""
     # False for a kind that strict runs of earlier releases had too, and that must therefore not stop them.
     stops: bool = True
+    # False for a kind that nearly every sandbox has. Only the log of each sample names it.
+    printed: bool = True
 
 
 KINDS = {
@@ -43,10 +46,13 @@ KINDS = {
     "host-gateway": Kind(True, "Allow that server as a host or a Service, and use its name."),
     "extra_hosts": Kind(True, "Allow that server as a host or a Service, and use its name."),
     "ulimits": Kind(True, "Raise the limits of the nodes' container runtime."),
+    "cpuset": Kind(True, "Set cpus instead, or use nodes with these CPUs and an image with taskset."),
+    "dns-port": Kind(True, "Have the server bind particular addresses, and then accept this."),
     "shared-localhost": Kind(True, "Accept this if the services call each other by name."),
     "unchecked": Kind(True, "Check that the class exists, and upgrade the server, the gateway and the plugin."),
     "proxy-variables": Kind(True, "Give the class a transparent network.", stops=False),
     "service-names": Kind(True, "Give the class a transparent network.", stops=False),
+    "starved": Kind(True, _MORE_CPU, stops=False),
     "proxy": Kind(False),
     "name-server": Kind(False),
     "size": Kind(False, "Name a size in the task."),
@@ -54,12 +60,17 @@ KINDS = {
     "tar-owners": Kind(False, _MORE_IDS),
     "services": Kind(False),
     "copied-mount": Kind(False),
+    "tmpfs": Kind(False),
     "cache-mount": Kind(False),
     "hostname": Kind(False),
     "ports": Kind(False),
-    "cpuset": Kind(False, "Set cpus instead."),
     "memswap_limit": Kind(False, "Raise mem_limit instead."),
     "waiting": Kind(False, "To go faster, call the gateway: set OMNIA_SANDBOX_GATEWAY and OMNIA_SANDBOX_TOKEN."),
+    "capabilities": Kind(False, printed=False),
+    "certificates": Kind(False, printed=False),
+    "cpu-variables": Kind(False, printed=False),
+    "pid-1": Kind(False, printed=False),
+    "pod": Kind(False, printed=False),
 }
 
 
@@ -108,7 +119,7 @@ class Policy:
                 found[difference.name].append((task, difference.detail))
         lines = []
         for name, cases in found.items():
-            if cases:
+            if cases and KINDS[name].printed:
                 tasks, details = zip(*cases)
                 level = self._level(name)
                 named = some(tasks, TASKS_OF_ERROR if level == "error" else EXAMPLES)

@@ -12,30 +12,32 @@ import re
 import threading
 import time
 import uuid
-from collections.abc import Awaitable, Callable, Coroutine, Hashable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from concurrent import futures
 from contextlib import suppress
-from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
-from .. import _lease, _settings
+from .. import _lease
 from .._acquire import discard
 from .._asyncio import AsyncSandbox, _runtime_front
 from .._blocking import in_thread
-from .._build import BUILD_SECONDS, Build, Template
 from .._client import Client
 from .._errors import BuildFailed, Ended, Interrupted, Limit, NotReady, SandboxError, SnapshotNotFound
 from .._transport.front import Front
 from .._transport.refusals import NoRoute
 from .._transport.wait import Wait, together
 from .container import Container, Recipe
+from .templates import ROLE_KEY, Templates
 
-T = TypeVar("T")
 Members = dict[str, dict[str, Any]]
+Labels = Mapping[str, str]
 
 # The keys of the metadata that every sandbox of a run has.
 HARNESS_KEY = "harness"
 RUN_KEY = "run"
+# A build serves many samples, so its sandbox has only these keys.
+_KEYS_OF_BUILDS = (HARNESS_KEY, RUN_KEY, "owner", "job")
+_OF_SAMPLES = {ROLE_KEY: "sample"}
 ONLY_INSTANCE = "default"
 
 DEFAULT_LEASE_SECONDS = 300
@@ -96,11 +98,6 @@ def _seconds(variable: str, default: float, least: float, most: float) -> float:
     raise SandboxError(f"{variable} is {text!r}: give a number of seconds from {least} to {most}", "Configuration")
 
 
-def is_fault_of_task(error: BaseException | None) -> bool:
-    """Reports whether a build has failed in a way that another attempt would repeat."""
-    return isinstance(error, BuildFailed) and error.reason in ("StepFailed", "Invalid")
-
-
 def members_of(services: Sequence[Container]) -> Members:
     """Returns the instance of each service, with its networks if there are several. Its own name is an alias."""
     if len(services) == 1:
@@ -112,43 +109,6 @@ def members_of(services: Sequence[Container]) -> Members:
             name = f"{name or 'service'}--{number}"
         members[service.hostname or name] = {"networks": dict(service.networks)}
     return members
-
-
-def _arguments(recipe: Recipe) -> tuple[Path, dict[str, object], dict[str, object]]:
-    """Returns the arguments of Build.parse."""
-    images = {name: {"user": image.user, "shell": image.shell, "home": image.home} for name, image in recipe.images}
-    dockerfile: dict[str, object] = {
-        "args": dict(recipe.args),
-        "noStart": True,
-        "target": recipe.target,
-        "dockerDefaults": recipe.docker_defaults,
-        "imageConfigs": images,
-    }
-    options: dict[str, object] = {
-        "settings": _settings.chosen(None, *recipe.size, network=True),
-        "recipe": {"skipCache": not recipe.cache},
-        "evictable": recipe.evictable or None,
-    }
-    return recipe.folder / recipe.dockerfile, dockerfile, options
-
-
-class Shared:
-    """Work that is done once for all samples. A caller who is cancelled leaves it to the others."""
-
-    def __init__(self) -> None:
-        self._work: dict[Hashable, futures.Future[Any]] = {}
-
-    async def get(self, key: Hashable, start: Callable[[], Coroutine[Any, Any, T]]) -> T:
-        """Starts the work again if it has failed, unless another attempt would fail too."""
-        work: futures.Future[T] | None = self._work.get(key)
-        if not work or work.done() and work.exception() and not is_fault_of_task(work.exception()):
-            work = self._work[key] = _lease.in_background(start())
-        return await asyncio.shield(asyncio.wrap_future(work))
-
-    def forget(self, key: Hashable, outdated: object) -> None:
-        work = self._work.get(key)
-        if work and work.done() and not work.exception() and work.result() is outdated:
-            del self._work[key]
 
 
 class Run:
@@ -171,7 +131,7 @@ class Run:
         # The sessions that this run must end, with their instances, and the renewals of those that are ready.
         self._sessions: dict[str, list[str]] = {}
         self._renewals: dict[str, futures.Future[None]] = {}
-        self._templates = Shared()
+        self._templates = Templates(self._front, self.start_seconds, logger)
         self._last_warning = -math.inf
         self._checked = False
         self._pid = os.getpid()
@@ -195,18 +155,10 @@ class Run:
 
     async def parse(self, recipe: Recipe) -> Any:
         """Returns the server's DockerfileInfo."""
-        return await (await self._new_build(recipe)).parse(*_arguments(recipe))
+        return await self._templates.parse(recipe)
 
-    async def _build(self, recipe: Recipe) -> Template:
-        self._logger.info("Building %s", recipe.folder / recipe.dockerfile)
-        return await (await self._new_build(recipe)).run(recipe.folder, *_arguments(recipe))
-
-    async def _new_build(self, recipe: Recipe) -> Build:
-        return Build(
-            _runtime_front(self.runtime, None, await client()),
-            self.start_seconds + BUILD_SECONDS,
-            lambda line: self._logger.debug("Building %s: %s", recipe.folder, line),
-        )
+    async def _front(self) -> Front:
+        return _runtime_front(self.runtime, None, await client())
 
     async def create(self, name: str, services: Sequence[Container], metadata: Mapping[str, str]) -> list[AsyncSandbox]:
         """Waits for a new sandbox for each service. Calls raise Lost once any has restarted. name is for the log.
@@ -214,23 +166,19 @@ class Run:
         A template is built once for all samples, and again if it has been evicted. If the call fails or is cancelled,
         no sandbox is left.
         """
+        labels = {key: value[:MAX_METADATA_CHARACTERS] for key, value in metadata.items()} | self.metadata
         for _ in range(BUILD_ATTEMPTS - 1):
             try:
-                return await self._create_built(name, services, metadata)
+                return await self._create_built(name, services, labels)
             except (SnapshotNotFound, BuildFailed) as error:
                 if error.reason not in EVICTION_REASONS:
                     raise
-        return await self._create_built(name, services, metadata)
+        return await self._create_built(name, services, labels)
 
-    async def _create_built(
-        self,
-        name: str,
-        services: Sequence[Container],
-        metadata: Mapping[str, str],
-    ) -> list[AsyncSandbox]:
+    async def _create_built(self, name: str, services: Sequence[Container], labels: Labels) -> list[AsyncSandbox]:
         recipes = {each.build for each in services if each.build}
-        builds = (self._templates.get(recipe, functools.partial(self._build, recipe)) for recipe in recipes)
-        templates = dict(zip(recipes, await together(builds)))
+        of_build = {key: value for key, value in labels.items() if key in _KEYS_OF_BUILDS}
+        templates = dict(zip(recipes, await together(self._templates.get(recipe, of_build) for recipe in recipes)))
         members = members_of(services)
         for options, each in zip(members.values(), services):
             options.update(
@@ -244,16 +192,15 @@ class Run:
                 hosts=each.allow_lists[0] if each.allow_lists else None,
             )
         try:
-            return await self._create(name, members, metadata)
+            return await self._create(name, members, labels)
         except SnapshotNotFound:
             for recipe, template in templates.items():
                 self._templates.forget(recipe, template)
             raise
 
-    async def _create(self, name: str, members: Members, metadata: Mapping[str, str]) -> list[AsyncSandbox]:
+    async def _create(self, name: str, members: Members, labels: Labels) -> list[AsyncSandbox]:
         shared = await client()
         session = str(uuid.uuid4())
-        labels = {key: value[:MAX_METADATA_CHARACTERS] for key, value in metadata.items()}
         status = "the gateway has not answered"
 
         def on_progress(text: str) -> None:
@@ -263,7 +210,7 @@ class Run:
 
         common: dict[str, Any] = {
             "client": shared,
-            "metadata": {**labels, **self.metadata},
+            "metadata": {**labels, **_OF_SAMPLES},
             "fail_on_loss": True,
             "on_progress": on_progress,
             "keep_for": self._lease_seconds,
@@ -292,14 +239,18 @@ class Run:
         await _shielded(self._persist(f"end sandbox {sandbox.session}", lambda: sandbox.kill(now=True)))
 
     async def end_all(self) -> None:
-        """Ends all sandboxes with this run's ID, also those that were kept or are still starting. Otherwise as end."""
+        """Ends the run's builds and all its samples, also those that were kept or are starting. Otherwise as end."""
 
         async def end() -> None:
-            await AsyncSandbox.kill_all(self.runtime, metadata=self.metadata, client=await client())
+            await AsyncSandbox.kill_all(self.runtime, metadata=self.metadata | _OF_SAMPLES, client=await client())
 
         for session in list(self._sessions):
             self._forget(session)
-        await _shielded(self._persist(f"end the sandboxes of run {self.id}", end))
+        ending = _shielded(self._persist(f"end the sandboxes of run {self.id}", end))
+        await asyncio.gather(ending, *map(_shielded, self._cancel_builds()))
+
+    def _cancel_builds(self) -> list[Coroutine[Any, Any, None]]:
+        return [self._persist("cancel a build", build.cancel, has_lease=False) for build in self._templates.abandon()]
 
     async def keep(self, *sandboxes: AsyncSandbox) -> None:
         """Leaves sandboxes running for KEPT_SECONDS, also after the program has ended."""
@@ -325,7 +276,7 @@ class Run:
 
         await self._persist(f"end sandbox {session}", end)
 
-    async def _persist(self, purpose: str, action: Callable[[], Awaitable[object]]) -> None:
+    async def _persist(self, purpose: str, action: Callable[[], Awaitable[object]], has_lease: bool = True) -> None:
         """Repeats an action through an outage for END_SECONDS, and logs its failure."""
         deadline = time.monotonic() + END_SECONDS
         cause = "timed out"
@@ -341,13 +292,15 @@ class Run:
             except SandboxError as error:
                 cause = str(error)
                 break
-        self._logger.warning("Could not %s: %s. The lease expires within %g s.", purpose, cause, self._lease_seconds)
+        lease = f" The lease expires within {self._lease_seconds:g} s." if has_lease else ""
+        self._logger.warning("Could not %s: %s.%s", purpose, cause, lease)
 
     def _end_at_exit(self) -> None:
         if os.getpid() != self._pid:  # A forked process does not own its parent's sandboxes.
             return
         with suppress(SandboxError):
-            futures.wait([_lease.in_background(self._discard(*each)) for each in list(self._sessions.items())])
+            discards = [self._discard(*each) for each in list(self._sessions.items())]
+            futures.wait([_lease.in_background(call) for call in [*discards, *self._cancel_builds()]])
 
     async def _warn_while_waiting(self, name: str, status: Callable[[], str]) -> None:
         """Harnesses show only warnings by default."""

@@ -15,7 +15,7 @@ from .._transport.wait import together
 from . import harness
 from .check import Checked, Checker
 from .container import Container, Recipe
-from .differences import Difference, some
+from .differences import KINDS, Difference, some
 
 CHECKS_AT_ONCE = 16
 
@@ -72,7 +72,7 @@ class CheckedRun(harness.Run):
 
     async def announce(self, task: str, differences: Iterable[Difference]) -> None:
         """Warns of those kinds of differences that no report has had."""
-        if new := [each for each in differences if each.name not in self._printed]:
+        if new := [each for each in differences if each.name not in self._printed and KINDS[each.name].printed]:
             self._logger.warning("%s", _section("Differences from Docker:", await self._describe({task: new})))
 
     async def _describe(self, by_task: Mapping[str, Sequence[Difference]]) -> list[str]:

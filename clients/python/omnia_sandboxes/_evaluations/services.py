@@ -12,7 +12,9 @@ from .._errors import SandboxError
 from .._process import AsyncCommandHandle
 from .._results import CommandResult
 from .._transport.wait import together
+from . import cpus
 from .container import COMPLETED, CONDITIONS, HEALTHY, STARTED
+from .differences import Difference
 from .shell import RESTART_NOTICE
 from .start import Start
 
@@ -37,7 +39,9 @@ async def start_all(starts: Sequence[Start], timeout: float, watch: bool = True)
             raise SandboxError(message + ": give it one", "Configuration")
 
     async def run(name: str) -> None:
-        await services[name].start(services, watch)
+        # Compose ignores the health check of a service for whose end alone the others wait.
+        only_ends = (name, COMPLETED) in awaited and (name, HEALTHY) not in awaited
+        await services[name].start(services, watch, checks_health=not only_ends)
         if (name, COMPLETED) in awaited:
             await services[name].complete(timeout)
 
@@ -57,13 +61,13 @@ class Service:
         self._alone = alone
         self._command: AsyncCommandHandle | None = None
 
-    async def start(self, services: Mapping[str, Service], watch: bool) -> None:
+    async def start(self, services: Mapping[str, Service], watch: bool, checks_health: bool) -> None:
         asked = self._start.asked
         for name, condition in asked.depends_on:
             await services[name].reached[condition].wait()
         self._command = await self._start.launch(patient=not self._alone)
         self.reached[STARTED].set()
-        if asked.health.command:
+        if asked.health.command and checks_health:
             await self._wait_until_healthy()
             self.reached[HEALTHY].set()
         elif self._command and watch:
@@ -105,6 +109,14 @@ class Service:
             if self._command.pid not in running and (await self._command.wait(timeout=PROBE_SECONDS)).out_of_memory:
                 return self._failure("command was killed at the class's memory limit: set mem_limit", "OutOfMemory")
         return None
+
+    async def starvation(self) -> list[Difference]:
+        """Returns a difference if the sandbox has so far waited for CPUs that it had not reserved."""
+        if self._start.asked.cpu is None and not self._start.asked.native:
+            with suppress(SandboxError, TimeoutError):
+                reading = self._start.commands.run(cpus.READ_WAITS, "/", user=self._start.root)
+                return cpus.starvation((await asyncio.wait_for(reading, PROBE_SECONDS)).stdout)
+        return []
 
     async def _wait_until_healthy(self) -> None:
         asked = self._start.asked

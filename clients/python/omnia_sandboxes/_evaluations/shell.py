@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+import shlex
+import stat
 from collections.abc import Sequence
+from pathlib import Path
 
 from .container import Ulimit, Words
 
 SHELL = ("/bin/sh", "-c")
+# This many paths stay within the kernel's limit on a program's arguments.
+_PATHS_PER_CHMOD = 400
 
 # The flag of each limit, and its unit. dash has another flag for nproc than other shells.
 ULIMITS = {
@@ -26,12 +31,22 @@ ULIMITS = {
 # Writes /etc/hosts in place, because it is a mount. It prints the hosts that bypass the egress proxy.
 WRITE_HOSTS = """echo "$1" >/etc/hosts && printf %s "$NO_PROXY" """
 
+# Prints the host name, and then /etc/hosts.
+READ_HOSTS = "cat /proc/sys/kernel/hostname /etc/hosts"
+
+# Empties the folder $1, and gives it the owner $2 and the mode $3. Mounts below it stay.
+EMPTY_FOLDER = """[ -d "$1" ] || { mkdir -p "$1" && chmod 1777 "$1"; } || exit
+command -v find >/dev/null || exit
+find "$1/" -xdev -mindepth 1 -delete 2>/dev/null; chown "$2" "$1/" && { [ -z "$3" ] || chmod "$3" "$1/"; }"""
+
 # dash drops variables such as discovery.type, so this puts them before the command in $@.
 _KEEP_VARIABLES = r"""IFS='
 '; set -f; set -- env $(tr '\0\n' '\n ' </proc/$$/environ | grep '^[^=]*[^=[:alnum:]_][^=]*=') "$@" """
 
-# Prints the number of user IDs, and tar's options.
-COUNT_IDS = """read -r _ _ count </proc/self/uid_map; echo "$count $TAR_OPTIONS" """
+# Prints the number of user IDs, 1 if tar is the tool server's own, and tar's options.
+COUNT_IDS = """read -r _ _ count </proc/self/uid_map; shim=0
+for link in /usr/local/sbin/tar /usr/local/bin/tar; do case $(readlink $link) in */sandbox-tools) shim=1; esac; done
+echo "$count $shim $TAR_OPTIONS" """
 
 # Files with an owner outside the user namespace appear as nobody's. Unlike those, root cannot even touch them.
 FIND_UNMAPPED = r"""command -v find >/dev/null || exit
@@ -79,3 +94,17 @@ def limited(command: Sequence[str], limits: Sequence[Ulimit]) -> Words:
     if not limits:
         return tuple(command)
     return (*SHELL, f'{{ {set_limits(limits)}; }} >/dev/null 2>&1; {_KEEP_VARIABLES}; exec "$@"', "sh", *command)
+
+
+def folder_modes(source: Path) -> str:
+    """Returns commands for the modes that an upload does not keep: it creates folders with the sandbox's umask."""
+    paths_by_mode: dict[int, list[str]] = {}
+    for path in source.rglob("*"):
+        mode = path.lstat().st_mode
+        if stat.S_ISDIR(mode) and stat.S_IMODE(mode) != mode & 0o755 | 0o700:
+            paths_by_mode.setdefault(stat.S_IMODE(mode), []).append(path.relative_to(source).as_posix())
+    return " && ".join(
+        f"chmod {mode:o} -- {shlex.join(paths[first : first + _PATHS_PER_CHMOD])}"
+        for mode, paths in paths_by_mode.items()
+        for first in range(0, len(paths), _PATHS_PER_CHMOD)
+    )

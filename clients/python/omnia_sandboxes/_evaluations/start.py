@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
+from pathlib import Path
 from typing import Protocol, TypeVar
 
 from .._asyncio import AsyncSandbox
@@ -13,7 +15,7 @@ from .._commands import AsyncCommands
 from .._errors import SandboxError, ToolError
 from .._process import AsyncCommandHandle
 from .._results import CommandResult
-from . import shell
+from . import cpus, shell
 from .check import Checked
 from .container import Container, Volume
 from .differences import Difference
@@ -42,7 +44,7 @@ class Start:
         self.call = call
         # A check of the whole group would use up the short waits for the command.
         self.commands = AsyncCommands(sandbox._front.alone())
-        self._root = "root" if checked.full_root else None
+        self.root = "root" if checked.full_root else None
         self._env = dict(self.asked.env)
         self._found: list[Difference] = []
 
@@ -50,9 +52,9 @@ class Start:
         """Returns the container with the variables for its commands, and the differences that only a sandbox shows."""
         asked, files = self.asked, self._sandbox.files
         for volume in asked.volumes:
-            await self.call(partial(self._provide, volume), repeatable=True)
+            await self._provide(volume)
         if asked.working_dir:
-            owner = self._root if self._checked.docker_defaults else None
+            owner = self.root if self._checked.docker_defaults else None
             await self.call(partial(files.make_dir, asked.working_dir, user=owner), repeatable=True)
         if asked.user:  # An unknown user fails here, and not in the model's first tool call.
             await self.call(partial(files.get_info, "/", user=asked.user), repeatable=True)
@@ -60,8 +62,10 @@ class Start:
             await self._check_architecture(asked.architecture)
         if asked.network and asked.networks and (direct := (await self._script(shell.DIRECT_HOSTS)).stdout):
             self._env.update(NO_PROXY=direct, no_proxy=direct)  # The pod's own lacks the addresses.
-        if asked.hosts:
+        if asked.hosts or asked.own_names and self._checked.full_root:
             await self._add_hosts()
+        if asked.cpuset:
+            await self._pin()
         if asked.ulimits:
             for name in (await self._script(shell.set_limits(asked.ulimits))).stdout.split():
                 self._found.append(Difference("ulimits", f"{name} is lowered to the sandbox's hard limit"))
@@ -96,17 +100,36 @@ class Start:
             return CommandResult("", str(error), 127, timed_out=False, truncated=False)
 
     async def _script(self, script: str, *arguments: str) -> CommandResult:
-        return await self.exec([*shell.SHELL, script, "sh", *arguments], SCRIPT_SECONDS, self._root)
+        return await self.exec([*shell.SHELL, script, "sh", *arguments], SCRIPT_SECONDS, self.root)
+
+    async def _require(self, purpose: str, script: str, *arguments: str) -> CommandResult:
+        result = await self._script(script, *arguments)
+        if result.exit_code:
+            message = f"{purpose} needs a shell with the usual tools, and a class with full root: {result.stderr}"
+            raise SandboxError(message, "Configuration")
+        return result
 
     async def _provide(self, volume: Volume) -> None:
         """As in Docker, a new volume has the image's files, and a mount hides them."""
-        files = self._sandbox.files
-        if not volume.source:
-            await files.make_dir(volume.target, user=self._root)
-            return
+        if volume.tmpfs:
+            await self._require(f"the tmpfs at {volume.target}", shell.EMPTY_FOLDER, volume.target, *volume.tmpfs)
+        elif volume.source:
+            await self.call(partial(self._copy, volume.source, volume.target), repeatable=True)
+            if modes := await asyncio.to_thread(shell.folder_modes, volume.source):
+                await self._require(f"the mount at {volume.target}", f'cd "$1" && {modes}', volume.target)
+        else:
+            await self.call(partial(self._sandbox.files.make_dir, volume.target, user=self.root), repeatable=True)
+
+    async def _copy(self, source: Path, target: str) -> None:
         with suppress(FileNotFoundError):
-            await files.remove(volume.target, recursive=True, user=self._root)
-        await files.upload(volume.source, volume.target, user=self._root)
+            await self._sandbox.files.remove(target, recursive=True, user=self.root)
+        await self._sandbox.files.upload(source, target, user=self.root)
+
+    async def _pin(self) -> None:
+        result = await self._script(cpus.PIN, ",".join(map(str, self.asked.cpuset)))
+        variables, differences = cpus.after_pinning(self.asked.cpuset, result.stdout)
+        self._env.update(variables)
+        self._found += differences
 
     async def _check_architecture(self, wanted: str) -> None:
         found = (await self.exec(["uname", "-m"], SCRIPT_SECONDS, None)).stdout.strip()
@@ -115,29 +138,42 @@ class Start:
             raise SandboxError(message + ": use a class that selects such nodes", "Configuration")
 
     async def _add_hosts(self) -> None:
-        hosts = self.asked.hosts
+        hostname, _, text = (await self._script(shell.READ_HOSTS)).stdout.partition("\n")
+        if not text and not self.asked.hosts:  # The image has no shell.
+            return
+        existing = [line.split() for line in text.splitlines()]
+        own_address = next((words[0] for words in existing if hostname in words[1:]), "127.0.0.1")
+        own_names = [name for name in self.asked.own_names if name not in dict(self.asked.hosts)]
+        hosts = [*self.asked.hosts, *((name, own_address) for name in own_names)]
         replaced = dict(hosts).keys() - {"localhost"}  # The file leads the class's hosts to the egress proxy.
-        existing = (await self._script("cat /etc/hosts")).stdout.splitlines()
-        lines = [" ".join(word for word in line.split() if word not in replaced) for line in existing]
+        lines = [" ".join(word for word in words if word not in replaced) for words in existing]
         lines += [f"{address} {name}" for name, address in hosts]
-        result = await self._script(shell.WRITE_HOSTS, "\n".join(line for line in lines if " " in line))
-        if result.exit_code:
-            message = f"extra_hosts and hostname need a shell and a class with full root: {result.stderr}"
-            raise SandboxError(message, "Configuration")
+        content = "\n".join(line for line in lines if " " in line)
+        result = await self._require("extra_hosts", shell.WRITE_HOSTS, content)
         if result.stdout:  # A program that asks the proxy would not read /etc/hosts.
             direct = ",".join([result.stdout, *dict(hosts)])
             self._env.update(NO_PROXY=direct, no_proxy=direct)
 
     async def _check_ids(self) -> None:
-        count, _, options = (await self._script(shell.COUNT_IDS)).stdout.strip().partition(" ")
+        count, _, rest = (await self._script(shell.COUNT_IDS)).stdout.strip().partition(" ")
+        has_shim, _, options = rest.partition(" ")
         if not count.isdecimal() or int(count) >= 1 << 31:  # The image has no shell, or the pod has all IDs.
             return
         if int(count) <= DEFAULT_IDS:
-            if self._checked.docker_defaults and NO_OWNERS not in options:
-                options = self._env["TAR_OPTIONS"] = f"{NO_OWNERS} {options}".strip()
-            effect = "keeps no owners" if NO_OWNERS in options else "fails on files of higher ones"
-            self._found.append(Difference("tar-owners", f"the sandbox has only {count} user IDs, so tar {effect}"))
+            effect = self._prepare_tar(has_shim == "1", options)
+            detail = f"the sandbox has only {count} user IDs, so chown fails for higher ones, and tar {effect}"
+            self._found.append(Difference("tar-owners", detail))
         await self._find_unmapped(count)
+
+    def _prepare_tar(self, has_shim: bool, options: str) -> str:
+        """Returns what tar does with the owners of an archive."""
+        if has_shim:
+            return "gives their files to root"
+        if NO_OWNERS not in options:
+            if not self._checked.docker_defaults:
+                return "fails on their files"
+            self._env["TAR_OPTIONS"] = f"{NO_OWNERS} {options}".strip()
+        return "keeps no owners"
 
     async def _find_unmapped(self, count: str) -> None:
         image = self._checked.image

@@ -6,8 +6,6 @@ import asyncio
 import functools
 import os
 import posixpath
-import shlex
-import stat
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
@@ -30,6 +28,8 @@ from .._evaluations.container import Container, Words
 from .._evaluations.differences import Difference
 from .._evaluations.report import CheckedRun
 from .._evaluations.services import Service, start_all
+from .._evaluations.shared import is_fault_of_task
+from .._evaluations.shell import folder_modes
 from .._evaluations.start import Start
 from .._evaluations.turns import Turns
 from .._results import CommandResult
@@ -45,8 +45,6 @@ T = TypeVar("T")
 ROOT = "root"
 # How long a sandbox may take to show that it is still there.
 PROBE_SECONDS = 20
-# This many paths stay within the kernel's limit on a program's arguments.
-PATHS_PER_CHMOD = 400
 
 
 class OmniaOptions(EnvironmentOptions):
@@ -202,7 +200,7 @@ class OmniaEnvironment(BaseEnvironment):
             containers = [each.container for each in checked.services]
             return checked, await self._run.create(self.session_id, containers, metadata)
         except BuildFailed as error:
-            if harness.is_fault_of_task(error):
+            if is_fault_of_task(error):
                 raise SandboxBuildFailedError(f"{self.environment_name}: {error}") from error
             raise
 
@@ -245,6 +243,8 @@ class OmniaEnvironment(BaseEnvironment):
                 await asyncio.gather(self._starting, return_exceptions=True)
             if self._sandboxes and self._last_call_was_cancelled:
                 await self._probe(self._sandboxes[MAIN_SERVICE])
+            for differences in await together(each.starvation() for each in self._services):
+                await self._report(*differences)
             for fault in filter(None, await together(each.fault() for each in self._services)):
                 self._faults.record(fault)
         finally:
@@ -370,7 +370,7 @@ class OmniaEnvironment(BaseEnvironment):
 
     async def upload_dir(self, source_dir: Path | str, target_dir: str) -> None:
         await self._repeat(lambda sandbox: sandbox.files.upload(source_dir, target_dir, user=ROOT))
-        if script := await asyncio.to_thread(_chmod_script, Path(source_dir)):
+        if script := await asyncio.to_thread(folder_modes, Path(source_dir)):
             result = await self.exec(script, cwd=target_dir, user=ROOT)
             if result.return_code:
                 raise RuntimeError(f"could not set the modes of the folders in {target_dir}: {result.stdout}")
@@ -408,20 +408,6 @@ class OmniaEnvironment(BaseEnvironment):
 
 def _hosts_of(policy: NetworkPolicy) -> Words:
     return (ALL_HOSTS,) if policy.network_mode == NetworkMode.PUBLIC else tuple(policy.allowed_hosts)
-
-
-def _chmod_script(source: Path) -> str:
-    """Returns commands for the modes that an upload does not keep: it creates folders with the sandbox's umask."""
-    paths_by_mode: dict[int, list[str]] = {}
-    for path in source.rglob("*"):
-        mode = path.lstat().st_mode
-        if stat.S_ISDIR(mode) and stat.S_IMODE(mode) != mode & 0o755 | 0o700:
-            paths_by_mode.setdefault(stat.S_IMODE(mode), []).append(path.relative_to(source).as_posix())
-    return " && ".join(
-        f"chmod {mode:o} -- {shlex.join(paths[first : first + PATHS_PER_CHMOD])}"
-        for mode, paths in paths_by_mode.items()
-        for first in range(0, len(paths), PATHS_PER_CHMOD)
-    )
 
 
 async def _is_folder(sandbox: AsyncSandbox, path: str) -> bool:

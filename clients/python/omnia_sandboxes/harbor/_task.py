@@ -18,6 +18,7 @@ from .._settings import ALL_HOSTS
 DOCKERFILE = "Dockerfile"
 COMPOSE_FILE = "docker-compose.yaml"
 MAIN_SERVICE = "main"
+PROJECT = "harbor"
 KEEP_ALIVE = ["sh", "-c", "sleep infinity"]
 # Older tasks mount Harbor's folders for logs by these variables. Harbor downloads them from a sandbox instead.
 LOG_FOLDERS = {"VERIFIER_LOGS": "/logs/verifier", "AGENT_LOGS": "/logs/agent", "ARTIFACTS": "/logs/artifacts"}
@@ -34,7 +35,7 @@ def container_of(
     path = folder / COMPOSE_FILE
     of_harbor = {f"{side}_{name}_PATH": logs for name, logs in LOG_FOLDERS.items() for side in ("HOST", "ENV")}
     of_harbor.update(CONTEXT_DIR=str(folder), MAIN_IMAGE_NAME=image or "", PREBUILT_IMAGE_NAME=image or "")
-    file = File(path.read_text("utf-8") if path.exists() else "", folder, {**variables, **of_harbor})
+    file = File(path.read_text("utf-8") if path.exists() else "", folder, {**variables, **of_harbor}, PROJECT)
     service = file.services.setdefault(MAIN_SERVICE, {})
     service.setdefault("command", KEEP_ALIVE)
     log_mounts = [f"{logs}:{logs}" for logs in LOG_FOLDERS.values()]

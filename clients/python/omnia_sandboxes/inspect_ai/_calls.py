@@ -58,19 +58,19 @@ class Calls:
         self._config = checked.container
         self._last_was_cancelled = False
         self._folder = self._config.working_dir or "."
-        self._turns = Turns(self._report, self._record)
+        self._turns = Turns(self.report, self._record)
 
     async def prepare(self) -> Start:
         """Does what Docker does before it starts a container's command."""
         start = Start(self._run, self._checked, self.sandbox, self._call)
         self._config = await start.prepare()
-        await self._report(*self._config.differences)
+        await self.report(*self._config.differences)
         self._run.checker.policy.enforce(self._config.differences)
         if not self._config.working_dir:
             self._folder = (await self._call(partial(self.sandbox.files.get_info, "."), repeatable=True)).path
         return start
 
-    async def _report(self, *differences: Difference) -> None:
+    async def report(self, *differences: Difference) -> None:
         self._store(differences=[asdict(each) for each in differences])
         await self._run.announce(self._config.source, differences)
 

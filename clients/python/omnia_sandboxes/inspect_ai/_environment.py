@@ -8,7 +8,7 @@ import math
 import os
 import socket
 import sys
-from typing import Any, Literal, overload
+from typing import Any, Literal, NoReturn, overload
 
 import sniffio
 from inspect_ai._util.error import PrerequisiteError
@@ -79,9 +79,8 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
         """Reads a sample's configuration. Of the calls before the first sample, only this one has the metadata."""
         try:
             container = _task.container_of(config, metadata)
-        except PrerequisiteError:
-            _forget_checks()
-            raise
+        except PrerequisiteError as error:
+            _refuse(str(error.message))
         if repr(config) in _initialised:
             await _enforce(_run_for(config), {container})
         else:
@@ -98,8 +97,7 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
             await run.check()
             await _check_samples(run, config)
         except SandboxError as error:
-            _forget_checks()
-            raise PrerequisiteError(f"The sandbox omnia cannot be used: {error}") from error
+            _refuse(f"The sandbox omnia cannot be used: {error}")
 
     @classmethod
     async def sample_init(
@@ -140,7 +138,7 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
         services = [each.as_type(cls) for each in environments.values()]
         _remaining.difference_update(services)
         try:
-            faults = [] if interrupted else await together(each._fault() for each in services)
+            faults = [] if interrupted else await together(each._check_at_end() for each in services)
         finally:
             await services[0]._run.end(services[0].sandbox)
         # A tool, solver or scorer may have caught the fault, as Inspect's MCP client does. Its score must not count.
@@ -148,9 +146,14 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
             _void_scores()
             raise fault
 
-    async def _fault(self) -> SandboxError | None:
+    async def _check_at_end(self) -> SandboxError | None:
+        """Reports starvation, and returns the sandbox's fault."""
         await self._calls.check_cancelled_call()
-        return self._calls.fault or (await self._service.fault() if self._service else None)
+        if self._calls.fault or not self._service:
+            return self._calls.fault
+        if starvation := await self._service.starvation():
+            await self._calls.report(*starvation)
+        return await self._service.fault()
 
     @classmethod
     async def task_cleanup(cls, task_name: str, config: SandboxEnvironmentConfigType | None, cleanup: bool) -> None:
@@ -237,6 +240,12 @@ async def _enforce(run: CheckedRun, containers: set[Container]) -> None:
     if run.checker.policy.strict:
         checked = [await run.checker.check(each) for each in containers]
         run.checker.policy.enforce(difference for each in checked for difference in each.differences)
+
+
+def _refuse(message: str) -> NoReturn:
+    _forget_checks()
+    _rich_traceback_guard = True  # Inspect prints errors with rich, which then leaves out the traceback.
+    raise PrerequisiteError(message) from None
 
 
 def _forget_checks() -> None:

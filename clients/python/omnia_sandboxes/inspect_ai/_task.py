@@ -28,6 +28,7 @@ from .._evaluations.differences import Difference
 from ._config import OmniaConfig
 
 METADATA_PREFIX = "SAMPLE_METADATA_"
+PROJECT = "inspect"
 CONFIG_FILES = ("compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml", "Dockerfile")
 KEEP_ALIVE = ("tail", "-f", "/dev/null")
 DEFAULT_IMAGE = yaml.safe_load(COMPOSE_GENERIC_YAML)["services"]["default"]["image"]
@@ -101,7 +102,7 @@ def _read(config: SandboxEnvironmentConfigType | None, metadata: Mapping[str, ob
         return _native(config)
     if isinstance(config, ComposeConfig):
         text = yaml.safe_dump(config.model_dump(mode="json", by_alias=True, exclude_none=True))
-        return _compose(File(text, Path(), os.environ))
+        return _compose(File(text, Path(), os.environ, PROJECT))
     if not isinstance(config, str):
         raise ValueError("give a compose file, a Dockerfile, a ComposeConfig or an OmniaConfig")
     file = Path(config).absolute()
@@ -109,7 +110,7 @@ def _read(config: SandboxEnvironmentConfigType | None, metadata: Mapping[str, ob
     if is_dockerfile(config):  # These are the settings that Inspect gives Docker.
         return Container(build=Recipe(file.parent.resolve(), file.name), cmd=KEEP_ALIVE)
     of_sample = {METADATA_PREFIX + key.replace(" ", "_").upper(): str(value) for key, value in metadata.items()}
-    return _compose(File(text, file.parent, {**os.environ, **of_sample}))
+    return _compose(File(text, file.parent, {**os.environ, **of_sample}, PROJECT))
 
 
 def _native(config: OmniaConfig) -> Container:
