@@ -206,6 +206,11 @@ test-inspect-reuse: ## Run them on a full node, in new pods and in reused ones
 test-harbor: ## Run Harbor's trials on sandboxes, and follow the page "Run evaluations"
 test-scores: ## Run tasks in both harnesses whose scores depend on a difference from Docker
 test-oracles: ## Compare builds with buildah, and the reading of real evaluations with Docker Compose
+test-docker-cpython: ## Compare the results of CPython's own tests in a real Docker and in sandboxes, in both harnesses
+test-docker-tasks: ## Do the same with our own tasks (TEST_TASKS=pattern chooses some)
+.PHONY: test-docker
+test-docker: test-docker-cpython test-docker-tasks ## Run both comparisons with Docker
+
 test-approval: ## Test proposals, merges, push and pull in real pods, and try to get around an approval
 test-accounting: ## Follow the page on monitoring: who ran what, what each team used, and why sandboxes ended
 test-manual: ## Follow the pages of the manual

@@ -43,6 +43,8 @@ jobs:
           - test-harbor
           - test-scores
           - test-oracles
+          - test-docker-cpython
+          - test-docker-tasks
           - test-images
           - test-inspect
           - test-inspect-batch

@@ -7,10 +7,14 @@ import (
 	"net"
 	"os"
 	"runtime"
+	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 )
 
 // Network is the network namespace of a process of this machine. To the cluster, a socket that is made in a pod's is the pod's own.
@@ -54,4 +58,17 @@ func (n Network) Dial(ctx context.Context, network, address string) (conn net.Co
 		return err
 	})
 	return conn, err
+}
+
+// ServeTCP serves each connection to an address of the namespace, until the test ends.
+func (n Network) ServeTCP(t testing.TB, address string, serve func(*net.TCPConn)) {
+	var listener net.Listener
+	require.NoError(t, n.Within(func() (err error) {
+		listener, err = net.Listen("tcp4", address)
+		return err
+	}))
+	t.Cleanup(func() { _ = listener.Close() })
+	go func() {
+		_ = canary.AcceptEach(listener, func(conn net.Conn) { go serve(conn.(*net.TCPConn)) })
+	}()
 }

@@ -15,15 +15,19 @@ func (e *Egress) Resolves(t testing.TB, address func(name string) string) {
 	for i := range e.Replicas {
 		network, err := NetworkOf(&e.Replicas[i], ProxyProgram)
 		require.NoError(t, err)
-		require.NoError(t, network.Within(func() error {
-			conn, err := net.ListenPacket("udp4", "127.0.0.1:53")
-			if err == nil {
-				t.Cleanup(func() { _ = conn.Close() })
-				go answerQuestions(conn, address)
-			}
-			return err
-		}))
+		network.serveNames(t, "127.0.0.1", address)
 	}
+}
+
+func (n Network) serveNames(t testing.TB, ip string, address func(name string) string) {
+	require.NoError(t, n.Within(func() error {
+		conn, err := net.ListenPacket("udp4", ip+":53")
+		if err == nil {
+			t.Cleanup(func() { _ = conn.Close() })
+			go answerQuestions(conn, address)
+		}
+		return err
+	}))
 }
 
 func answerQuestions(conn net.PacketConn, address func(name string) string) {

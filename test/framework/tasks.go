@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/altairalabs/omnia-sandboxes/hack/image"
 	"github.com/altairalabs/omnia-sandboxes/test/doubles"
@@ -89,6 +90,18 @@ func (c *Cluster) BuildServers(ctx context.Context) (string, error) {
 		Reference: "sandbox.omnia/tasks/servers:dev",
 		Packages:  []string{"nginx", "postgresql"},
 		Setup:     "ln -s /usr/lib/postgresql/*/bin/* /usr/local/bin; ln -sf /dev/stdout /var/log/nginx/access.log",
+	})
+}
+
+// BuildMachine is BuildServers for a system with the usual tools of tasks, and with CPython's own tests.
+func (c *Cluster) BuildMachine(ctx context.Context) (string, error) {
+	const packages = `acl attr bind9-host ca-certificates cpio curl dnsmasq-base expect gcc git iproute2 iputils-ping
+		libc6-dev libcap2-bin make netbase netcat-openbsd nginx openssh-server postgresql procps python3 python3-venv rsync
+		rsyslog strace sudo supervisor unzip wget xz-utils zip ?name(^libpython3.*-testsuite$)`
+	return c.buildSystem(ctx, image.System{
+		Reference: "sandbox.omnia/tasks/machine:dev",
+		Packages:  strings.Fields(packages),
+		Setup:     "useradd --create-home --shell /bin/bash alice; useradd --create-home bob\n" + useMockMirror,
 	})
 }
 

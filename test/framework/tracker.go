@@ -17,12 +17,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 	"github.com/altairalabs/omnia-sandboxes/test/doubles"
 )
@@ -131,15 +129,7 @@ func (t *Tracker) Handle(host string, handler http.Handler) { t.others.Store(hos
 
 // ServeTCP serves each connection to an address of the outside, until the test ends.
 func (t *Tracker) ServeTCP(test testing.TB, address string, serve func(*net.TCPConn)) {
-	var listener net.Listener
-	require.NoError(test, t.outside.Within(func() (err error) {
-		listener, err = net.Listen("tcp4", address)
-		return err
-	}))
-	test.Cleanup(func() { _ = listener.Close() })
-	go func() {
-		_ = canary.AcceptEach(listener, func(conn net.Conn) { go serve(conn.(*net.TCPConn)) })
-	}()
+	t.outside.ServeTCP(test, address, serve)
 }
 
 // Heard gives the requests that had this mark in their query.

@@ -1,6 +1,8 @@
 package evaluation
 
 import (
+	"crypto/rand"
+
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/stretchr/testify/require"
 
@@ -36,4 +38,20 @@ func PushesServers(e actor.Evaluator, prefix string) {
 	}
 	push("nginx", nginxEntrypoint, "nginx", "-g", "daemon off;")
 	push("postgres", postgresEntrypoint, "postgres", "-h", "*", "-k", "/tmp")
+}
+
+// pushesMachine returns the name of an image from BuildMachine, which trusts the mock hosts as it would public ones.
+func pushesMachine(e actor.Evaluator) string {
+	archive, err := e.BuildMachine(e.T.Context())
+	require.NoError(e.T, err)
+	const path = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+	content := extend(e, e.WithNewID(archive), v1.Config{Env: []string{path}, Cmd: []string{"bash"}}, []imageFile{
+		{name: "usr/local/share/ca-certificates/mock.crt", text: e.Tracker.CABundle, mode: 0o644},
+		{name: "etc/apt/sources.list", text: "deb [trusted=yes] https://" + mirrorHost + "/debian ./\n", mode: 0o644},
+		{name: "etc/ssl/certs/ca-certificates.crt", text: e.Tracker.CABundle, mode: 0o644},
+	})
+	registry := e.ClustersRegistry()
+	name := registry.Host + "/tasks/machine:" + rand.Text()
+	registry.Write(name, content)
+	return name
 }

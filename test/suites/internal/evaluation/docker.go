@@ -1,0 +1,74 @@
+package evaluation
+
+import (
+	"fmt"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/altairalabs/omnia-sandboxes/test/doubles"
+	"github.com/altairalabs/omnia-sandboxes/test/framework"
+	"github.com/altairalabs/omnia-sandboxes/test/suites/internal/actor"
+)
+
+// The egress proxy knows the usual names of the mock hosts by an address that is not public, so they get others here.
+const mirrorHost, forgeHost = "mirror.example.com", "forge.example.com"
+
+// ComparesWithDocker runs a file of test/evaluations/docker, which has both harnesses do the same work in Docker and in
+// sandboxes.
+func ComparesWithDocker(t *testing.T, file string) {
+	e := actor.NewEvaluator(t).In(t)
+	harbor, err := e.InstallHarbor(t.Context())
+	e.Needs(err)
+	inspect, err := e.InstallInspect(t.Context())
+	require.NoError(t, err)
+	servesPublicHosts(e)
+	docker := e.StartDocker(t, resolver(framework.OutsideHost))
+	image := pushesMachine(e)
+	initsClass(e, image)
+
+	prepare := docker.Exports + fmt.Sprintf(`ln -s %q "$DOCKER_CONFIG/cli-plugins"
+		export TEST_IMAGE=%s TEST_HARBOR=%q/harbor OMNIA_SANDBOX_STRICT=1
+		docker pull --quiet $TEST_IMAGE
+		`, docker.Plugins, image, harbor)
+	RunsPytest(e, "docker", inspect, prepare, "-rP "+file)
+}
+
+func servesPublicHosts(e actor.Evaluator) {
+	mirror, err := doubles.NewMirror(e.T.Context(), filepath.Join(e.Root, "bin"))
+	require.NoError(e.T, err)
+	e.Tracker.Handle(mirrorHost, mirror)
+	forge, err := doubles.NewForge(e.T.Context(), e.T.TempDir())
+	require.NoError(e.T, err)
+	e.Tracker.Handle(forgeHost, forge)
+}
+
+// resolver returns a name server's answers, in which the public hosts have this address.
+func resolver(address string) func(name string) string {
+	return func(name string) string {
+		if name == mirrorHost+"." || name == forgeHost+"." {
+			return address
+		}
+		return ""
+	}
+}
+
+// initsClass creates the class of the page on evaluations. Only the trust in the mock hosts is added.
+func initsClass(e actor.Evaluator, image string) {
+	e.ClustersRegistry().CreateSecret(e.NS, "pull")
+	e.Does(`kubectl sandbox init -n $NS --apply --evaluations --internet --image $1 --images "${1%:*}"
+		kubectl patch -n $NS sbc my-agent-shell --type=merge -p 'spec: {imagePullSecrets: [{name: pull}]}'
+		kubectl patch -n $NS connection my-agent-internet --type=merge -p "$2"`,
+		image, fmt.Sprintf(`{"spec": {"caBundle": %q}}`, e.Tracker.CABundle))
+
+	// This sandbox pulls the image, and keeps the egress proxy running, which needs a name server from the test.
+	e.Creates("first", "")
+	name := e.RunsPython(`import support; print(support.pod_of(Sandbox.connect("my-agent", "first")))`)
+	pod, err := e.Kube.CoreV1().Pods(e.NS).Get(e.T.Context(), name, metav1.GetOptions{})
+	require.NoError(e.T, err)
+	egress, err := e.EgressOf(e.T.Context(), pod, "sandbox-tools")
+	require.NoError(e.T, err)
+	egress.Resolves(e.T, resolver(framework.PublicHost))
+}
