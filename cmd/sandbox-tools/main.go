@@ -6,7 +6,7 @@
 // In an agent's pod, `run` fetches the session and is the agent's parent, and `attest` only fetches it.
 // `add-user` gives the sandbox's user a name, and `exec` runs a program with the environment that the commands of `serve` have.
 // `reach` tries a port or the name server from within a sandbox, for kubectl sandbox doctor.
-// Under the name tar, it starts the image's tar as package tarshim describes.
+// `tar` is the interpreter of the script that package tarshim writes.
 package main
 
 import (
@@ -14,7 +14,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"path/filepath"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/tarshim"
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
@@ -46,9 +45,6 @@ const usage = `usage: sandbox-tools serve [--addr=:PORT] [--workdir=DIR] [--shel
 const notStarted = 127
 
 func main() {
-	if filepath.Base(os.Args[0]) == tarshim.Name {
-		exit(notStarted, "tar: "+tarshim.Exec(os.Args).Error())
-	}
 	if len(os.Args) < 2 {
 		exit(2, usage)
 	}
@@ -71,6 +67,10 @@ func main() {
 	case "run":
 		if flags.Parse(os.Args[2:]) == nil && flags.NArg() > 0 {
 			os.Exit(wrapper.New().Run(flags.Args()))
+		}
+	case tarshim.Command:
+		if len(os.Args) > 2 {
+			exit(notStarted, "tar: "+tarshim.Exec(os.Args[2], os.Args[3:]).Error())
 		}
 	case "attest":
 		run = func() error { return wrapper.New().Attest(context.Background()) }

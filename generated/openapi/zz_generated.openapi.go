@@ -2944,7 +2944,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 					},
 					"evaluations": {
 						SchemaProps: spec.SchemaProps{
-							Description: "evaluations is for tasks that were written for Docker. A cpu, memory or disk that a request names is reserved in full, commands get none of the tool server's variables for convenience, tar keeps no owners in a pod with only 65,536 user IDs, and the providers for evaluation harnesses use Docker's defaults. It requires fullRoot.",
+							Description: "evaluations is for tasks that were written for Docker. A cpu, memory or disk that a request names is reserved in full, commands get none of the tool server's variables for convenience, tar skips the owners beyond the pod's user IDs, only the largest process is killed at the memory limit, and the providers for evaluation harnesses use Docker's defaults. It requires fullRoot.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -7498,7 +7498,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 					},
 					"evaluations": {
 						SchemaProps: spec.SchemaProps{
-							Description: "evaluations is for tasks that were written for Docker. A cpu, memory or disk that a request names is reserved in full, commands get none of the tool server's variables for convenience, tar keeps no owners in a pod with only 65,536 user IDs, and the providers for evaluation harnesses use Docker's defaults. It requires fullRoot.",
+							Description: "evaluations is for tasks that were written for Docker. A cpu, memory or disk that a request names is reserved in full, commands get none of the tool server's variables for convenience, tar skips the owners beyond the pod's user IDs, only the largest process is killed at the memory limit, and the providers for evaluation harnesses use Docker's defaults. It requires fullRoot.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},

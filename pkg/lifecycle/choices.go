@@ -62,7 +62,8 @@ func commandToAllowImage(request Request, hasPatterns bool) string {
 
 // notPermitted returns why a class does not allow the settings of a request; empty if it allows them.
 func notPermitted(class *v1alpha1.SandboxClassSpec, request Request) string {
-	name, settings := request.ClassRef.Name, request.Settings
+	name := request.ClassRef.Name
+	settings := request.Settings
 	images := ptr.Deref(class.AllowedSettings, v1alpha1.AllowedSettings{}).Images
 	matches := func(text string) bool {
 		pattern, err := patterns.ParseImage(text)

@@ -30,7 +30,8 @@ func RequestOf(claim *v1alpha1.SandboxClaim) Request {
 		mount.Path = mounts.SessionPath(claim.Name)
 	}
 	return Request{
-		Namespace: claim.Namespace, Runtime: spec.AgentRuntimeRef, Sandbox: SandboxOf(spec.Handle), ClassRef: spec.ClassRef,
+		Namespace: claim.Namespace,
+		Runtime:   spec.AgentRuntimeRef, Sandbox: SandboxOf(spec.Handle), ClassRef: spec.ClassRef,
 		Mount: mount, TargetPath: spec.TargetPath, Connections: spec.Connections, Settings: CurrentSettings(claim),
 	}
 }

@@ -44,7 +44,7 @@ type fullRoot struct {
 	E2BWorkdir string
 	// Evaluations is that of the Options.
 	Evaluations bool
-	// TarIgnoresOwners is true if the image has no place for the link of package tarshim.
+	// TarIgnoresOwners is true if the image cannot have the shim of package tarshim.
 	TarIgnoresOwners bool
 	// SystemBundle is the image's file of trusted certificates, if it gets those of the egress proxy.
 	SystemBundle string
@@ -78,7 +78,7 @@ func (o Options) prepareFullRoot() (*fullRoot, error) {
 	}
 	env := process.Environment(os.Environ())
 	if o.Evaluations && tarshim.HasFewIDs() {
-		settings.TarIgnoresOwners = !tarshim.Install(cmp.Or(env.Get("PATH"), defaultPath))
+		settings.TarIgnoresOwners = !tarshim.Install(cmp.Or(env.Get("PATH"), defaultPath), toolsPath+"/sandbox-tools")
 	}
 	configureWget(&env)
 	prepared := aptSettingsFile()

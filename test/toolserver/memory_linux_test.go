@@ -100,6 +100,10 @@ func TestMemory_ForEvaluations_OnlyTheLargestProcessIsKilled(t *testing.T) {
 	assert.Equal(t, "137\n", got.Stdout)
 	assert.True(t, got.OutOfMemory)
 	assert.Regexp(t, "While this command ran, a process was killed.*"+namesLimit, got.Notice)
+
+	s.run("mkfifo start alive; (read <start; " + greedy + " >alive; sleep 600) &")
+	assert.True(t, s.run("echo >start; cat alive").OutOfMemory, "a background command has lost a process")
+	assert.False(t, s.run("true").OutOfMemory)
 }
 
 func TestMemory_ForkedWorkers_DoNotMultiplyTheirParentsMemory(t *testing.T) {

@@ -63,6 +63,7 @@ class Build:
         self._id = str(uuid.uuid4())
         self._deadline = time.monotonic() + timeout
         self._on_log = on_log
+        self._is_starting = False
 
     async def parse(self, file: Path, dockerfile: Mapping[str, object], options: Mapping[str, object]) -> Any:
         """Has the server check a Dockerfile, and returns its DockerfileInfo. The arguments are those of run."""
@@ -84,7 +85,9 @@ class Build:
         parsed = await self.parse(file, dockerfile, options)
         if sources := parsed.get("sources"):
             dockerfile = {**dockerfile, "files": await self._upload(folder, file, sources)}
+        self._is_starting = True
         await self._start(file, dockerfile, options)
+        self._is_starting = False
         answer = await self._follow()
         return Template(
             answer["snapshotID"],
@@ -95,7 +98,9 @@ class Build:
 
     async def cancel(self) -> None:
         """Ends the build. An evictable one goes on while an equal build waits for it."""
-        await self._front.api("delete-snapshot", {"snapshot": self._id})
+        answer = await self._front.api("delete-snapshot", {"snapshot": self._id})
+        if self._is_starting and not answer.get("deleted"):
+            raise NotReady(f"the request for build {self._id} is still on its way", "NotReady")
 
     async def _start(self, file: Path, dockerfile: Mapping[str, object], options: Mapping[str, object]) -> Any:
         given = {name: value for name, value in dockerfile.items() if value}  # An older gateway refuses newer fields.

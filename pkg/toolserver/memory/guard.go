@@ -37,7 +37,7 @@ func (w *Watch) Guard(ctx context.Context) {
 		for until := time.Now().Add(maxPause); time.Now().Before(until); {
 			used := w.cgroup.Unreclaimable()
 			if g.mustKill(used) {
-				w.killLargest()
+				w.freeMemory(g)
 				g.lowest = w.cgroup.Unreclaimable()
 			}
 			time.Sleep(g.pause(used))
@@ -45,20 +45,32 @@ func (w *Watch) Guard(ctx context.Context) {
 	}
 }
 
-func (w *Watch) killLargest() {
+// freeMemory repeats the kill of a single process until the whole margin is free. One small process may free so little
+// that the guard would be left with no margin for the next.
+func (w *Watch) freeMemory(g guard) {
+	for w.killLargest() && w.SingleProcess {
+		if w.cgroup.Unreclaimable() <= g.limit-g.margin() {
+			return
+		}
+	}
+}
+
+// killLargest reports whether it has killed something.
+func (w *Watch) killLargest() bool {
 	findVictim := process.LargestInMemory
 	if w.SingleProcess {
 		findVictim = process.LargestProcess
 	}
 	victim := findVictim()
 	if victim == nil {
-		return
+		return false
 	}
 	w.guardKills.Add(1)
 	victim.KillForMemory()
 	for until := time.Now().Add(releaseTimeout); !victim.Ended() && time.Now().Before(until); {
 		time.Sleep(minPause)
 	}
+	return true
 }
 
 // guard decides when to kill.
@@ -73,9 +85,10 @@ type guard struct {
 // last kill left free. Otherwise the command that removes those files would be killed too.
 func (g *guard) mustKill(used int64) bool {
 	g.lowest = min(g.lowest, used)
-	margin := min(max(g.limit/16, minMargin), maxMargin, (g.limit-g.lowest)/2)
-	return g.limit > 0 && used > g.limit-margin
+	return g.limit > 0 && used > g.limit-min(g.margin(), (g.limit-g.lowest)/2)
 }
+
+func (g *guard) margin() int64 { return min(max(g.limit/16, minMargin), maxMargin) }
 
 func (g *guard) pause(used int64) time.Duration {
 	if g.limit == 0 || used == 0 { // gVisor shows no use

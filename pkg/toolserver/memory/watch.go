@@ -14,7 +14,8 @@ import (
 
 // Watch follows the memory of this container.
 type Watch struct {
-	// SingleProcess has Guard kill only the largest process, as the kernel does in a container of Docker.
+	// SingleProcess has Guard kill only the largest process, as the kernel does in a container of Docker. The rest of
+	// a background command may then never end, so Report returns true for any new kill.
 	SingleProcess bool
 
 	cgroup cgroup.Cgroup
@@ -54,9 +55,9 @@ func (w *Watch) Report(exit process.Exit) (outOfMemory bool, notice string) {
 	case exit.OutOfMemory() || exit.KernelKill && newKernelKill:
 		return true, "While this command ran, a process was killed because " + w.Cause()
 	case newKernelKill:
-		return false, "Before this command, a background process was killed because " + w.Cause()
+		return w.SingleProcess, "Before this command, a background process was killed because " + w.Cause()
 	case newGuardKill:
-		return false, "Another command or a background process was killed because " + w.Cause()
+		return w.SingleProcess, "Another command or a background process was killed because " + w.Cause()
 	}
 	return false, ""
 }

@@ -63,7 +63,10 @@ def problems_of(path, theirs, ours, expected, seen):
 def compare(folder, tasks):
     """Returns how many facts each harness has compared."""
     tasks = [task for task in tasks if fnmatchcase(task.name, CHOSEN)]
-    expected, seen, problems, counts = expected_differences(tasks), set(), [], {}
+    expected = expected_differences(tasks)
+    seen = set()
+    problems = []
+    counts = {}
     for harness, (theirs, ours) in run_everywhere(folder, tasks).items():
         for name in sorted(theirs):
             problems += problems_of(f"{harness}/{name}", theirs[name], ours[name], expected, seen)

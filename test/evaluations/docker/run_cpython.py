@@ -8,14 +8,20 @@ from xml.etree import ElementTree
 
 # Some tests depend on timing, and the machine is busy. A real difference fails every time.
 ATTEMPTS = 3
+# On a kernel without this protocol, its tests break the report of all others.
+IGNORED = "*UDPLITE*"
 OUTCOMES = {"skipped": "skipped", "failure": "failed", "error": "failed"}
 
 
 def run(module, only):
     with tempfile.TemporaryDirectory() as folder:
         report = Path(folder, "report.xml")
-        options = ["--timeout=300", f"--junit-xml={report}", *(f"--match={name}" for name in only)]
-        subprocess.run([sys.executable, "-m", "test", *options, f"test_{module}"], stdout=sys.stderr, check=False)
+        options = ["--timeout=300", f"--junit-xml={report}", f"--ignore={IGNORED}", *(f"--match={n}" for n in only)]
+        command = [sys.executable, "-m", "test", *options, f"test_{module}"]
+        ended = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+        if f"test_{module} skipped -- " in ended.stdout:
+            return {f"test_{module}": "skipped"}
+        assert report.exists(), ended.stdout
         cases = ElementTree.parse(report).iter("testcase")
         return {case.get("name"): outcome(case) for case in cases if case.get("name")}
 

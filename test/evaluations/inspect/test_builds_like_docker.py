@@ -21,7 +21,7 @@ each -exec stat -c '%N %F %a %u:%g'; each -type f -exec stat -c '%n has %h names
 PROCESS = "id -u; id -g; pwd; env"
 # The pod's name, the empty addresses of the API server, and the difference tar-owners.
 OF_RUNTIME = re.compile(
-    r"HOSTNAME=|KUBERNETES_\w+=$|NMAP_UNPRIVILEGED=1$|TAR_OPTIONS=--no-same-owner$|.*/tar' -> .*/sandbox-tools'"
+    r"HOSTNAME=|KUBERNETES_\w+=$|NMAP_UNPRIVILEGED=1$|TAR_OPTIONS=--no-same-owner$|.*/usr/local/sbin/tar\b"
 )
 # The empty folders in which the build's sandbox had the certificates of its egress proxy.
 OF_CERTIFICATES = re.compile(

@@ -12,7 +12,7 @@ from inspect_ai.dataset import Sample
 from inspect_ai.solver import solver
 from inspect_ai.util import ComposeConfig, ComposeService, SandboxEnvironmentSpec
 from omnia_sandboxes._evaluations.compose_variables import substitute
-from omnia_sandboxes._evaluations.container import Container, Health, Recipe, Tmpfs, Volume
+from omnia_sandboxes._evaluations.container import Container, Health, Recipe, Volume
 from omnia_sandboxes._evaluations.harness import members_of
 from omnia_sandboxes.inspect_ai import Healthcheck, OmniaConfig
 from omnia_sandboxes.inspect_ai._task import container_of
@@ -92,11 +92,11 @@ def test_a_whole_file(monkeypatch: pytest.MonkeyPatch) -> None:
         (service("expose: [53/udp]"), "serves_dns", True),
         (service("ports: ['127.0.0.1:5353:53', {target: 80}]"), "serves_dns", True),
         (service("ports: ['53:5353', {published: 53, target: 153}]"), "serves_dns", False),
-        (service("tmpfs: '/a:mode=700,uid=5'"), "volumes", (Volume("/a", tmpfs=Tmpfs("5:0", "700")),)),
+        (service("tmpfs: '/a:mode=700,uid=5'"), "volumes", (Volume("/a", is_tmpfs=True, owner="5:0", mode="700"),)),
         (
             service("volumes: [{type: tmpfs, target: /a, tmpfs: {mode: 01777}}]"),
             "volumes",
-            (Volume("/a", tmpfs=Tmpfs("0:0", "1777")),),
+            (Volume("/a", is_tmpfs=True, owner="0:0", mode="1777"),),
         ),
         (service("tmpfs: ['/dev/shm:size=2g']"), "shared_memory", "2048Mi"),
         (service("tmpfs: ['/dev/shm:size=2g']"), "volumes", ()),
@@ -162,6 +162,7 @@ def test_variables(text: str, expected: str) -> None:
         (service("volumes: ['./absent:/app:ro']"), "needs a file or a folder"),
         (service("volumes: ['.:/a/..:ro']"), "give an absolute path below /"),
         (service("volumes: [{type: npipe, target: /a}]"), "npipe is not supported"),
+        (service("tmpfs: /dev/shm"), "needs a size"),
         (service("tmpfs: '/a:ro'"), "ro is not supported for the volume at /a"),
         (service("tmpfs: '/a:uid=$$(id)'"), "invalid uid, gid or mode"),
         (service("volumes: ['v:/a:nocopy']"), "nocopy is not supported"),
@@ -212,7 +213,10 @@ def test_a_refusal_names_its_cause(text: str, named: str) -> None:
         resolve(text)
 
 
-@pytest.mark.parametrize(("line", "named"), [("B='s3cret", "B lacks its closing quote"), ("B s3cret", "NAME=value")])
+@pytest.mark.parametrize(
+    ("line", "named"),
+    [("B='s3cret", "B lacks its closing quote"), ("B s3cret", "NAME=value"), ("B=s3cret${x", "B refers to")],
+)
 def test_an_invalid_env_file_is_refused_by_its_line_and_without_its_values(line: str, named: str) -> None:
     Path(".env").write_text(f"A=1\n{line}\n")
     with pytest.raises(PrerequisiteError, match=f"line 2 of .*env: .*{named}") as refusal:

@@ -91,7 +91,7 @@ def our_service(container):
         "working_dir": container.working_dir,
         "networks": {network: set(names) for network, names in container.networks},
         "depends_on": dict(container.depends_on),
-        "volumes": dict(container.volumes),
+        "volumes": {each.target: each.source for each in container.volumes},
         "entrypoint": None if container.entrypoint is None else list(container.entrypoint),
         "command": None if container.cmd is None else list(container.cmd),
         "build": build and (str(build.folder), build.dockerfile, dict(build.args), build.target),

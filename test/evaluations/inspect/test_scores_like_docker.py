@@ -182,6 +182,17 @@ def test_a_sample_without_a_size_says_that_a_busy_node_has_starved_it(caplog):
     assert "--cpu-request 1" in caplog.text
 
 
+def test_a_process_of_a_service_that_is_killed_at_the_classs_memory_limit_is_a_fault():
+    limit = "spec: {resources: {limits: {memory: %s}}}"
+    kubectl("patch", "sbc", "my-agent-shell", "--type=merge", "--patch", limit % "300Mi")
+    compose("app", "command: [sh, -c, 'sleep 3; tail /dev/zero; touch /tmp/done; sleep 600']")
+    try:
+        [sample] = evaluate("until [ -e /tmp/done ]; do sleep 0.1; done; echo right").samples
+    finally:
+        kubectl("patch", "sbc", "my-agent-shell", "--type=merge", "--patch", limit % "16Gi")
+    assert "killed at the class's memory limit" in sample.error.message
+
+
 def test_the_command_in_the_refusal_of_an_image_allows_it(use):
     Path("Dockerfile").write_text("FROM sandbox.omnia/tasks/app:dev")
     use(accept="unread-image")

@@ -27,7 +27,7 @@ _CERTIFICATES = Difference(
     "certificates", "the sandbox has the certificates of the egress proxy, and variables for them"
 )
 _OF_EVERY_SANDBOX = (
-    Difference("capabilities", "root cannot create devices or raw sockets, so ping fails"),
+    Difference("capabilities", "root cannot create devices, run ping, or exceed a limit on processes"),
     Difference("cpu-variables", "nproc and variables such as OMP_NUM_THREADS follow the CPU limit"),
     Difference("pid-1", "PID 1 is the tool server and not the task's command, and the sandbox ends with it"),
     Difference("pod", "the sandbox has a limited disk, and the files, variables, port and interface of its pod"),

@@ -196,7 +196,7 @@ def _differences_of_volumes(volumes: tuple[Volume, ...]) -> Iterator[Difference]
     for volume in volumes:
         if volume.source:
             yield Difference("copied-mount", f"{volume.target} is a copy, which root can change for this sample alone")
-        elif volume.tmpfs:
+        elif volume.is_tmpfs:
             yield Difference("tmpfs", f"{volume.target} is an ordinary folder, without a size limit or noexec")
 
 

@@ -61,7 +61,10 @@ def _read_statement(
     value = _VALUE.match(text, statement.end())
     if not value:
         raise ValueError(f"the value of {name} lacks its closing quote")
-    found[name] = _value_of(value, known)
+    try:
+        found[name] = _value_of(value, known)
+    except ValueError:
+        raise ValueError(f"{name} refers to an invalid or required variable: write $$ for a dollar sign") from None
     return value.end()
 
 

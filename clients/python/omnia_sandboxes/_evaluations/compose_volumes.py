@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from .compose_file import File, as_compose, as_list, is_true, nested
-from .container import Tmpfs, Volume
+from .container import Volume
 
 # These options of a mount do not change what a command sees.
 _IGNORED = {"rw", "z", "Z", "cached", "delegated", "consistent", "consistency", "bind"}
@@ -99,11 +99,13 @@ def volumes_of(file: File, name: str) -> tuple[Volume, ...]:
     for mount in _mounts(file, name):
         _check(mount, file)
         if mount.kind == "bind":
-            volumes.append(Volume(mount.target, _source(mount, file.origins.get(name, file).folder)))
+            volumes.append(_copy(mount, file.origins.get(name, file).folder))
         elif mount.kind == "volume":
             volumes.append(Volume(mount.target))
         elif not _is_shared_memory(mount):
-            volumes.append(Volume(mount.target, tmpfs=_tmpfs(mount)))
+            volumes.append(_tmpfs(mount))
+        elif not mount.options.get("size"):
+            raise ValueError(f"the tmpfs at {_SHARED_MEMORY} needs a size: add one, or use shm_size")
     return tuple(sorted(volumes, key=lambda volume: volume.target))
 
 
@@ -118,18 +120,21 @@ def _check(mount: _Mount, file: File) -> None:
         raise ValueError(f"the volume {mount.source} is external or has driver_opts, which is not supported")
 
 
-def _tmpfs(mount: _Mount) -> Tmpfs:
-    tmpfs = Tmpfs(f"{mount.options.get('uid', '0')}:{mount.options.get('gid', '0')}", mount.options.get("mode", ""))
-    if not re.fullmatch("[0-9]+:[0-9]+", tmpfs.owner) or not re.fullmatch("0*[0-7]{0,4}", tmpfs.mode):
+def _tmpfs(mount: _Mount) -> Volume:
+    owner = f"{mount.options.get('uid', '0')}:{mount.options.get('gid', '0')}"
+    mode = mount.options.get("mode", "")
+    if not re.fullmatch("[0-9]+:[0-9]+", owner) or not re.fullmatch("0*[0-7]{0,4}", mode):
         raise ValueError(f"the tmpfs at {mount.target} has an invalid uid, gid or mode: give numbers")
-    return tmpfs
+    return Volume(mount.target, is_tmpfs=True, owner=owner, mode=mode)
 
 
-def _source(mount: _Mount, folder: Path) -> Path:
+def _copy(mount: _Mount, folder: Path) -> Volume:
+    """A writable copy has the owner that the source has on this machine, so the same user can write it as in Docker."""
     source = (folder / mount.source).resolve()
     is_elsewhere = mount.source.startswith("/") and not source.is_relative_to(folder.resolve())
     if is_elsewhere or mount.source.startswith("~"):
         raise ValueError(f"the mount of {mount.source} is not supported (give a relative path to the task's own files)")
     if not source.is_file() and not source.is_dir():
         raise ValueError(f"the mount of {mount.source} needs a file or a folder at {source}")
-    return source
+    status = source.stat()
+    return Volume(mount.target, source, owner="" if "ro" in mount.options else f"{status.st_uid}:{status.st_gid}")

@@ -83,20 +83,16 @@ class Ulimit(NamedTuple):
     hard: int
 
 
-class Tmpfs(NamedTuple):
-    """Without a mode, it has that of the image's folder."""
-
-    owner: str = "0:0"
-    mode: str = ""
-
-
 class Volume(NamedTuple):
     """A folder of the container's own, or with a source the copy of a task's file or folder."""
 
     target: str
     source: Path | None = None
-    # If it is set, the folder stands in for a tmpfs, and starts empty.
-    tmpfs: Tmpfs | None = None
+    # A folder that stands in for a tmpfs starts empty.
+    is_tmpfs: bool = False
+    # UID:GID of a tmpfs or a writable copy, and the mode of a tmpfs that names one.
+    owner: str = ""
+    mode: str = ""
 
 
 @dataclass(frozen=True)

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 
-from .._errors import SandboxError
+from .._errors import SandboxError, ToolError
 from .._process import AsyncCommandHandle
 from .._results import CommandResult
 from .._transport.wait import together
@@ -24,7 +24,7 @@ SETTLE_SECONDS = 1
 RESTART_SECONDS = 60
 # How long it must then run without a failure. That is well above the pause before a restart.
 RESTART_WATCH_SECONDS = 3
-PROBE_SECONDS = 10
+PROBE_SECONDS = 30
 # How much of a failed command's output an error quotes.
 QUOTED_CHARACTERS = 2000
 
@@ -100,23 +100,35 @@ class Service:
                 raise self._failure(f"command has exited with {result.exit_code}: {_quote(result)}")
             self.has_ended = True
 
-    async def fault(self) -> SandboxError | None:
-        """Returns an error if the command was killed at a limit that it would not have had in Docker."""
-        if not self._command or self.has_ended or self._start.asked.memory is not None:
-            return None
-        with suppress(SandboxError, TimeoutError):  # A loss after the task's last call has not changed its score.
-            running = {each.pid for each in await asyncio.wait_for(self._start.commands.list(), PROBE_SECONDS)}
-            if self._command.pid not in running and (await self._command.wait(timeout=PROBE_SECONDS)).out_of_memory:
-                return self._failure("command was killed at the class's memory limit: set mem_limit", "OutOfMemory")
-        return None
+    async def examine(self) -> tuple[SandboxError | None, list[Difference]]:
+        """Finds out at a sample's end what it has suffered from a size that it would not have had in Docker.
 
-    async def starvation(self) -> list[Difference]:
-        """Returns a difference if the sandbox has so far waited for CPUs that it had not reserved."""
-        if self._start.asked.cpu is None and not self._start.asked.native:
-            with suppress(SandboxError, TimeoutError):
-                reading = self._start.commands.run(cpus.READ_WAITS, "/", user=self._start.root)
-                return cpus.starvation((await asyncio.wait_for(reading, PROBE_SECONDS)).stdout)
-        return []
+        It returns a fault if a process was killed at the class's memory limit, and the difference of a long wait for a
+        CPU. A loss after the task's last call has not changed its score, and is ignored.
+        """
+        asked = self._start.asked
+        if asked.cpu is None or asked.memory is None:
+            with suppress(SandboxError, TimeoutError, asyncio.TimeoutError):
+                return await asyncio.wait_for(self._examine(), PROBE_SECONDS)
+        return None, []
+
+    async def _examine(self) -> tuple[SandboxError | None, list[Difference]]:
+        asked = self._start.asked
+        has_killed = asked.memory is None and await self._ended_for_memory()
+        differences = []
+        with suppress(ToolError):  # The image may lack cat.
+            probe = await self._start.commands.run(cpus.READ_WAITS, "/", user=self._start.root)
+            has_killed |= asked.memory is None and probe.out_of_memory  # A part of the command may have survived.
+            if asked.cpu is None and not asked.native:
+                differences = cpus.starvation(probe.stdout)
+        fault = self._failure("command was killed at the class's memory limit: set mem_limit", "OutOfMemory")
+        return fault if has_killed else None, differences
+
+    async def _ended_for_memory(self) -> bool:
+        if not self._command or self.has_ended:
+            return False
+        running = {each.pid for each in await self._start.commands.list()}
+        return self._command.pid not in running and (await self._command.wait()).out_of_memory
 
     async def _wait_until_healthy(self) -> None:
         asked = self._start.asked
@@ -124,7 +136,7 @@ class Service:
         deadline = time.monotonic() + check.deadline
         while True:
             await together([self.settle(), asyncio.sleep(SETTLE_SECONDS)])
-            result = await self._start.exec(check.command, check.timeout, asked.user)
+            result = await self._start.exec(check.command, check.timeout, asked.user, asked.working_dir)
             if result.exit_code == 0:
                 return
             if time.monotonic() >= deadline:

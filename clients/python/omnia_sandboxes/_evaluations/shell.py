@@ -28,8 +28,8 @@ ULIMITS = {
     "nproc": ("$(ulimit -u >/dev/null 2>&1 && echo -u || echo -p)", 1),
 }
 
-# Writes /etc/hosts in place, because it is a mount. It prints the hosts that bypass the egress proxy.
-WRITE_HOSTS = """echo "$1" >/etc/hosts && printf %s "$NO_PROXY" """
+# Writes /etc/hosts in place, because it is a mount. It prints both lists of hosts that bypass the egress proxy.
+WRITE_HOSTS = """echo "$1" >/etc/hosts && printf '%s\\n' "$NO_PROXY" "$no_proxy" """
 
 # Prints the host name, and then /etc/hosts.
 READ_HOSTS = "cat /proc/sys/kernel/hostname /etc/hosts"
@@ -39,14 +39,18 @@ EMPTY_FOLDER = """[ -d "$1" ] || { mkdir -p "$1" && chmod 1777 "$1"; } || exit
 command -v find >/dev/null || exit
 find "$1/" -xdev -mindepth 1 -delete 2>/dev/null; chown "$2" "$1/" && { [ -z "$3" ] || chmod "$3" "$1/"; }"""
 
+# These two keep the image's files at $1 in the place $2, while an outer mount replaces what surrounds them.
+SET_ASIDE = """[ ! -e "$1" ] || [ -e "$2" ] || mv "$1" "$2" """
+PUT_BACK = """[ ! -e "$2" ] || { mkdir -p "$1" && rm -r "$1" && mv "$2" "$1"; }"""
+
 # dash drops variables such as discovery.type, so this puts them before the command in $@.
 _KEEP_VARIABLES = r"""IFS='
 '; set -f; set -- env $(tr '\0\n' '\n ' </proc/$$/environ | grep '^[^=]*[^=[:alnum:]_][^=]*=') "$@" """
 
-# Prints the number of user IDs, 1 if tar is the tool server's own, and tar's options.
+# Prints the number of user IDs, 1 if tar is the tool server's shim, and tar's options.
 COUNT_IDS = """read -r _ _ count </proc/self/uid_map; shim=0
-for link in /usr/local/sbin/tar /usr/local/bin/tar; do case $(readlink $link) in */sandbox-tools) shim=1; esac; done
-echo "$count $shim $TAR_OPTIONS" """
+[ "$(command -v tar)" = /usr/local/sbin/tar ] && read -r line </usr/local/sbin/tar
+case $line in '#!'*sandbox-tools*) shim=1; esac; echo "$count $shim $TAR_OPTIONS" """
 
 # Files with an owner outside the user namespace appear as nobody's. Unlike those, root cannot even touch them.
 FIND_UNMAPPED = r"""command -v find >/dev/null || exit

@@ -51,8 +51,7 @@ class Start:
     async def prepare(self) -> Container:
         """Returns the container with the variables for its commands, and the differences that only a sandbox shows."""
         asked, files = self.asked, self._sandbox.files
-        for volume in asked.volumes:
-            await self._provide(volume)
+        await self._provide_volumes()
         if asked.working_dir:
             owner = self.root if self._checked.docker_defaults else None
             await self.call(partial(files.make_dir, asked.working_dir, user=owner), repeatable=True)
@@ -62,7 +61,8 @@ class Start:
             await self._check_architecture(asked.architecture)
         if asked.network and asked.networks and (direct := (await self._script(shell.DIRECT_HOSTS)).stdout):
             self._env.update(NO_PROXY=direct, no_proxy=direct)  # The pod's own lacks the addresses.
-        if asked.hosts or asked.own_names and self._checked.full_root:
+        gets_own_names = asked.own_names and self._checked.full_root
+        if asked.hosts or gets_own_names:
             await self._add_hosts()
         if asked.cpuset:
             await self._pin()
@@ -90,8 +90,8 @@ class Start:
             )
         )
 
-    async def exec(self, command: Sequence[str], timeout: float, user: str | None) -> CommandResult:
-        run = partial(self._sandbox.commands.run, command, self.asked.working_dir, self._env, timeout, user=user)
+    async def exec(self, command: Sequence[str], timeout: float, user: str | None, cwd: str | None) -> CommandResult:
+        run = partial(self._sandbox.commands.run, command, cwd, self._env, timeout, user=user)
         try:
             return await self.call(run, repeatable=True)
         except ToolError as error:
@@ -100,7 +100,7 @@ class Start:
             return CommandResult("", str(error), 127, timed_out=False, truncated=False)
 
     async def _script(self, script: str, *arguments: str) -> CommandResult:
-        return await self.exec([*shell.SHELL, script, "sh", *arguments], SCRIPT_SECONDS, self.root)
+        return await self.exec([*shell.SHELL, script, "sh", *arguments], SCRIPT_SECONDS, self.root, "/")
 
     async def _require(self, purpose: str, script: str, *arguments: str) -> CommandResult:
         result = await self._script(script, *arguments)
@@ -109,16 +109,32 @@ class Start:
             raise SandboxError(message, "Configuration")
         return result
 
+    async def _provide_volumes(self) -> None:
+        """As in Docker, a mount hides the image's files, and a new volume has them, even inside a mount."""
+        volumes = self.asked.volumes
+        hiding = tuple(f"{each.target}/" for each in volumes if each.source or each.is_tmpfs)
+        plain = [each.target for each in volumes if not each.source and not each.is_tmpfs]
+        aside = {target: f"/.volume-{number}" for number, target in enumerate(plain) if target.startswith(hiding)}
+        for target in reversed(aside):
+            await self._script(shell.SET_ASIDE, target, aside[target])
+        for volume in volumes:
+            if volume.target in aside:
+                await self._script(shell.PUT_BACK, volume.target, aside[volume.target])
+            await self._provide(volume)
+
     async def _provide(self, volume: Volume) -> None:
-        """As in Docker, a new volume has the image's files, and a mount hides them."""
-        if volume.tmpfs:
-            await self._require(f"the tmpfs at {volume.target}", shell.EMPTY_FOLDER, volume.target, *volume.tmpfs)
+        target = volume.target
+        if volume.is_tmpfs:
+            await self._require(f"the tmpfs at {target}", shell.EMPTY_FOLDER, target, volume.owner, volume.mode)
         elif volume.source:
-            await self.call(partial(self._copy, volume.source, volume.target), repeatable=True)
+            await self.call(partial(self._copy, volume.source, target), repeatable=True)
+            # The copy is usable without these two, which need a shell and root.
             if modes := await asyncio.to_thread(shell.folder_modes, volume.source):
-                await self._require(f"the mount at {volume.target}", f'cd "$1" && {modes}', volume.target)
+                await self._script(f'cd "$1" && {modes}', target)
+            if volume.owner:
+                await self._script('chown -R "$1" "$2"', volume.owner, target)
         else:
-            await self.call(partial(self._sandbox.files.make_dir, volume.target, user=self.root), repeatable=True)
+            await self.call(partial(self._sandbox.files.make_dir, target, user=self.root), repeatable=True)
 
     async def _copy(self, source: Path, target: str) -> None:
         with suppress(FileNotFoundError):
@@ -128,11 +144,11 @@ class Start:
     async def _pin(self) -> None:
         result = await self._script(cpus.PIN, ",".join(map(str, self.asked.cpuset)))
         variables, differences = cpus.after_pinning(self.asked.cpuset, result.stdout)
-        self._env.update(variables)
+        self._env = variables | self._env
         self._found += differences
 
     async def _check_architecture(self, wanted: str) -> None:
-        found = (await self.exec(["uname", "-m"], SCRIPT_SECONDS, None)).stdout.strip()
+        found = (await self.exec(["uname", "-m"], SCRIPT_SECONDS, None, "/")).stdout.strip()
         if found != wanted:
             message = f"the task's platform needs {wanted}, but its sandbox runs on {found or 'an unknown one'}"
             raise SandboxError(message + ": use a class that selects such nodes", "Configuration")
@@ -150,9 +166,13 @@ class Start:
         lines += [f"{address} {name}" for name, address in hosts]
         content = "\n".join(line for line in lines if " " in line)
         result = await self._require("extra_hosts", shell.WRITE_HOSTS, content)
-        if result.stdout:  # A program that asks the proxy would not read /etc/hosts.
-            direct = ",".join([result.stdout, *dict(hosts)])
-            self._env.update(NO_PROXY=direct, no_proxy=direct)
+        # A program that asks the proxy would not read /etc/hosts. But an entry also matches as a domain, and a service
+        # may have a name such as dev.
+        may_be_domain = {self.asked.name} - {"default", "main"}
+        direct = [name for name in dict(hosts) if name not in may_be_domain]
+        for variable, value in zip(("NO_PROXY", "no_proxy"), result.stdout.splitlines()):
+            if value:
+                self._env[variable] = ",".join([value, *direct])
 
     async def _check_ids(self) -> None:
         count, _, rest = (await self._script(shell.COUNT_IDS)).stdout.strip().partition(" ")

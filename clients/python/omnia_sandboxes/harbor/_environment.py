@@ -243,10 +243,10 @@ class OmniaEnvironment(BaseEnvironment):
                 await asyncio.gather(self._starting, return_exceptions=True)
             if self._sandboxes and self._last_call_was_cancelled:
                 await self._probe(self._sandboxes[MAIN_SERVICE])
-            for differences in await together(each.starvation() for each in self._services):
+            for fault, differences in await together(each.examine() for each in self._services):
                 await self._report(*differences)
-            for fault in filter(None, await together(each.fault() for each in self._services)):
-                self._faults.record(fault)
+                if fault:
+                    self._faults.record(fault)
         finally:
             sandbox = self._sandboxes.get(MAIN_SERVICE)
             self._sandboxes = {}

@@ -82,7 +82,10 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
         except PrerequisiteError as error:
             _refuse(str(error.message))
         if repr(config) in _initialised:
-            await _enforce(_run_for(config), {container})
+            try:
+                await _enforce(_run_for(config), {container})
+            except SandboxError as error:
+                _refuse(f"The sandbox omnia cannot be used: {error}")
         else:
             _containers.setdefault(repr(config), set()).add(container)
             _unreported.setdefault(_runtime_of(config), {})[container] = None
@@ -151,9 +154,10 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
         await self._calls.check_cancelled_call()
         if self._calls.fault or not self._service:
             return self._calls.fault
-        if starvation := await self._service.starvation():
-            await self._calls.report(*starvation)
-        return await self._service.fault()
+        fault, differences = await self._service.examine()
+        if differences:
+            await self._calls.report(*differences)
+        return fault
 
     @classmethod
     async def task_cleanup(cls, task_name: str, config: SandboxEnvironmentConfigType | None, cleanup: bool) -> None:

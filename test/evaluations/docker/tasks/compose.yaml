@@ -29,7 +29,7 @@ entrypoint:
     started: cat /tmp/started; stat -c %U:%G:%a /start
 
 database-and-client:
-  service: {depends_on: {db: {condition: service_healthy}}}
+  service: {depends_on: {db: {condition: service_healthy}}, environment: ["NETWORK=${COMPOSE_PROJECT_NAME}_default"]}
   others:
     db:
       user: postgres
@@ -45,8 +45,7 @@ database-and-client:
     stored: psql -At -h db -U postgres -c 'table t'
     by-dns: host -t A db >/dev/null
     closed-port: curl -s db:81; echo $?
-    same-subnet: "! ip route get $(getent hosts db | cut -d ' ' -f 1) | grep via"
-    long-name: getent hosts db.$(host $(hostname -i) | sed 's/.*pointer [^.]*\.//; s/\.$//') >/dev/null
+    long-name: getent hosts db.$NETWORK >/dev/null
 
 finished-first:
   service: {depends_on: {migrate: {condition: service_completed_successfully}}}

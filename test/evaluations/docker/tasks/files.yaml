@@ -17,9 +17,11 @@ tar-in-a-build:
   dockerfile: |
     WORKDIR /srv
     RUN touch a w && chown alice a && tar -cf b.tar a && tar --owner=:197609 -cf w.tar w && rm a w
-    RUN tar -xf b.tar && tar -xf w.tar --no-overwrite-dir && chown 0 w
+    RUN tar -xf b.tar && tar -xf w.tar && chown 0 w
+    RUN touch /usr/local/sbin/own && chmod +x /usr/local/sbin/* && chown -R alice /usr/local
   facts:
     restored: stat -c %U a w
+    in-the-sample: tar -xf w.tar && tar -xf b.tar && stat -c %U a
 
 archives:
   solution: |
@@ -46,15 +48,23 @@ file-systems:
     empty-folders: find /dev/shm /mnt /opt /srv /usr/local/sbin /usr/local/bin -mindepth 1
 
 mounts:
-  files: {settings.conf: "old\n", data/list: "one\n"}
-  dockerfile: RUN mkdir -m 750 /cache && touch /cache/of-image
+  files: {settings.conf: "old\n", data/list: "one\n", app/main: ""}
+  dockerfile: RUN mkdir -m 750 /cache && mkdir -p /app/modules && touch /cache/of-image /app/hidden /app/modules/kept
   service:
-    volumes: [./settings.conf:/etc/settings.conf, "./data:/data:ro", /state, {type: tmpfs, target: /long, tmpfs: {mode: 448}}]
+    working_dir: /new
+    volumes:
+      - ./settings.conf:/etc/settings.conf
+      - ./data:/data:ro
+      - ./app:/app
+      - /app/modules
+      - /state
+      - {type: tmpfs, target: /long, tmpfs: {mode: 448}}
     tmpfs: [/cache, /scratch, "/private:mode=700,uid=1000,size=1m"]
   solution: echo new >/etc/settings.conf
   facts:
     writable-file: cat /etc/settings.conf /data/list
     tmpfs: stat -c '%n %U %a' /cache /scratch /private /long /state; ls /cache
+    volume-in-a-mount: find /app | sort
     tmpfs-is-limited: "! fallocate -l 2M /private/large 2>/dev/null"
     read-only: "! touch /data/new 2>/dev/null"
 
