@@ -2,11 +2,15 @@ package toolserver
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"runtime"
 	"strconv"
+	"strings"
+	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/cgroup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
 
@@ -51,4 +55,10 @@ func limitWorkers(env *process.Environment, limit float64, nodeCPUs int) {
 func usableCores(own cgroup.Cgroup, env process.Environment) float64 {
 	node := float64(runtime.NumCPU())
 	return min(cmp.Or(cpuLimit(own, env), node), node)
+}
+
+// recordStarvation writes the seconds for the evaluation providers, which read them in _evaluations/cpus.py.
+func recordStarvation(waited, used time.Duration) {
+	text := fmt.Sprintf("%.1f %.1f\n", waited.Seconds(), used.Seconds())
+	_ = filesystem.Replace("/dev/shm/.sandbox-starved", strings.NewReader(text), 0o644) // the folder may be full
 }

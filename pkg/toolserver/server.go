@@ -33,6 +33,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/cgroup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/front"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/starvation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/interpreter"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/memory"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/metrics"
@@ -169,6 +170,9 @@ func (o Options) serve(ctx context.Context, guard *poduse.Guard) error {
 	if os.Getpid() == 1 {
 		process.ReapOrphans()
 		go s.memory.Guard(ctx)
+	}
+	if os.Getpid() == 1 && o.Evaluations {
+		go starvation.Watch(ctx, os.DirFS("/"), recordStarvation)
 	}
 	go s.metrics.Run(ctx)
 	log.Printf("serving http://%s/mcp in %s", listener.Addr(), s.files.Workdir)

@@ -54,7 +54,8 @@ func (c *Cluster) StartDocker(t *testing.T, address func(name string) string) Do
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		assert.NoError(t, daemon.signal(syscall.SIGKILL, killGrace)) // all its processes end with the first
-		const removeCgroups = `find /sys/fs/cgroup -depth -type d -path "*/$1*" -delete`
+		const removeCgroups = `for own in /sys/fs/cgroup/$1 /sys/fs/cgroup/*/$1; do
+			[ ! -d "$own" ] || find "$own" -depth -type d -delete; done`
 		assert.NoError(t, runScript(context.Background(), removeCgroups, dockerCgroup))
 	})
 	askVersion := func(ctx context.Context) (string, error) {

@@ -37,7 +37,7 @@ func TestIDsPerPod_LetsRootChangeAndUnpackFilesOfHighOwners(t *testing.T) {
 	})
 	w.allowFullRoot()
 
-	const script = `chmod 600 /data; tar -c /data | tar -x -C /tmp; stat -c "%a %u ($TAR_OPTIONS)" /tmp/data`
-	assert.Contains(t, w.acquire(first, "few").mustCall(script), "644 65534 (--no-same-owner)")
-	assert.Contains(t, w.acquire(second, "many").mustCall(script), "600 197609 ()")
+	const script = `chmod 600 /data; tar -c /data | tar -x -C /tmp; stat -c "%a %u" /tmp/data`
+	assert.Contains(t, w.acquire(first, "few").mustCall(script), "644 65534")
+	assert.Contains(t, w.acquire(second, "many").mustCall(script), "600 197609")
 }

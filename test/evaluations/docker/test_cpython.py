@@ -6,10 +6,10 @@ from pathlib import Path
 from comparison import compare
 from harnesses import Task
 
-# The modules of each task. The tasks run side by side, and take about equally long.
+# The modules of each task. The tasks run side by side.
 MODULES = {
     "cpython-files": """os posix posixpath genericpath pathlib stat glob fileio fcntl ioctl mmap tempfile shutil tarfile
-        zipfile pwd grp spwd getpass resource platform uuid time locale syslog sqlite3""",
+        zipfile pwd grp spwd getpass resource platform uuid time locale syslog""",
     "cpython-processes": "subprocess signal pty openpty fork1 wait3 wait4 popen threading threadsignals faulthandler",
     "cpython-network": """socket ssl select selectors poll epoll socketserver urllib urllib2 urllib2_localnet httplib
         httpservers ftplib smtplib asyncio.test_events asyncio.test_subprocess""",

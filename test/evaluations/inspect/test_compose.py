@@ -252,6 +252,7 @@ def test_a_hostname_names_its_member_or_is_a_difference(hostname: str, applies: 
 
 
 def test_a_compose_config_is_read_like_a_file() -> None:
+    Path(".env").write_text("KEY=not for ${Compose")
     config = ComposeConfig(services={"default": ComposeService(image="app", cpus=2, network_mode="none", init=True)})
     assert container_of(config, {}) == Container(image="app", cpu=2, stdin_open=True)
 

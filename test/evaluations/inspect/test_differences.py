@@ -32,13 +32,6 @@ def test_a_listed_host_that_has_only_plain_tcp_is_an_error():
     assert errors({"allPublicHosts": True}) == []
 
 
-@pytest.mark.parametrize(("waited", "used", "is_starved"), [(0.9, 0.1, False), (3, 100, False), (3, 20, True)])
-def test_a_long_wait_for_a_cpu_is_starvation(waited, used, is_starved):
-    output = f"some avg10=9.00 total={9**9}\nfull avg10=0.50 total={waited * 1e6:.0f}\nusage_usec {used * 1e6:.0f}\n"
-    assert bool(cpus.starvation(output)) == is_starved
-    assert cpus.starvation("") == []
-
-
 def test_the_variables_of_the_cpu_limit_follow_a_cpuset_and_the_images_own_stay():
     of_limit = {"PYTHON_CPU_COUNT": "4", "GOMAXPROCS": "4", "PYTEST_XDIST_AUTO_NUM_WORKERS": "4"}
     assert cpus.after_pinning((0, 1, 2, 3), "0-3;1;8;8;8") == (of_limit, [])

@@ -30,10 +30,18 @@ class File:
     """
 
     def __init__(
-        self, text: str, folder: Path, variables: Mapping[str, str], project: str = "", depth: int = 0
+        self,
+        text: str,
+        folder: Path,
+        variables: Mapping[str, str],
+        project: str = "",
+        *,
+        depth: int = 0,
+        reads_env: bool = True,
     ) -> None:
         self.folder = folder
-        self.variables = {**read_env_file(folder / ".env", variables), **variables}
+        self.variables = read_env_file(folder / ".env", variables) if reads_env else {}
+        self.variables.update(variables)
         if project:
             self.variables["COMPOSE_PROJECT_NAME"] = project
         document = as_mapping("the document", load(text, self.variables))

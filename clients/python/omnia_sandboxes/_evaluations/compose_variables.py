@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from collections import ChainMap
 from collections.abc import Mapping
 from pathlib import Path
 
@@ -26,11 +25,10 @@ def read_env_file(file: Path, given: Mapping[str, str], earlier: Mapping[str, st
     """
     found = dict(earlier or {})
     text = file.read_bytes().decode("utf-8-sig") if file.is_file() else ""
-    known = ChainMap(dict(given), found)
     position = _after_filler(text, 0)
     while position < len(text):
         try:
-            position = _after_filler(text, _read_statement(text, position, given, known, found))
+            position = _after_filler(text, _read_statement(text, position, given, found))
         except ValueError as error:
             line = text.count("\n", 0, position) + 1
             raise ValueError(f"line {line} of {file}: {error}") from None
@@ -42,14 +40,8 @@ def _after_filler(text: str, position: int) -> int:
     return filler.end() if filler else position
 
 
-def _read_statement(
-    text: str,
-    position: int,
-    given: Mapping[str, str],
-    known: Mapping[str, str],
-    found: dict[str, str],
-) -> int:
-    """Returns the position after the statement. Errors do not quote it, because it may hold a password."""
+def _read_statement(text: str, position: int, given: Mapping[str, str], found: dict[str, str]) -> int:
+    """Adds a statement to found, and returns the position after it. Errors do not quote it, as it may be secret."""
     statement = _NAME.match(text, position)
     if not statement:
         raise ValueError("it does not begin with a valid name: write NAME=value")
@@ -62,7 +54,7 @@ def _read_statement(
     if not value:
         raise ValueError(f"the value of {name} lacks its closing quote")
     try:
-        found[name] = _value_of(value, known)
+        found[name] = _value_of(value, {**found, **given})
     except ValueError:
         raise ValueError(f"{name} refers to an invalid or required variable: write $$ for a dollar sign") from None
     return value.end()

@@ -15,11 +15,8 @@ PIN = f"""for round in 1 2; do taskset -a -p -c "$1" $PPID >/dev/null; done
 while read -r key cpus; do [ "$key" != Cpus_allowed_list: ] || printf %s "$cpus"; done </proc/$PPID/status
 printf ';%s' {" ".join(f'"${name}"' for name in _WORKER_VARIABLES)}"""
 
-# The second folder is for nodes that have both versions of cgroups.
-READ_WAITS = ("cat", *(f"/sys/fs/cgroup{own}/cpu.{file}" for own in ("", "/unified") for file in ("pressure", "stat")))
-# A sandbox counts as starved if it has waited for this long, and for this share of the time for which it has run.
-_LEAST_SECONDS = 1
-_LEAST_SHARE = 0.1
+# The tool server of a class for evaluations creates this file once the sandbox is starved.
+READ_WAITS = ("cat", "/dev/shm/.sandbox-starved")
 
 
 def after_pinning(wanted: tuple[int, ...], output: str) -> tuple[dict[str, str], list[Difference]]:
@@ -33,11 +30,8 @@ def after_pinning(wanted: tuple[int, ...], output: str) -> tuple[dict[str, str],
 
 
 def starvation(output: str) -> list[Difference]:
-    """Takes the output of READ_WAITS. The kernel's "full" leaves out the waits for the sandbox's own processes."""
-    found = [re.search(rf"(?m)^{start}(\d+)$", output) for start in ("full .* total=", "usage_usec ")]
-    waited, used = (int(match[1]) / 1e6 if match else 0 for match in found)
-    if waited < max(_LEAST_SECONDS, _LEAST_SHARE * used):
+    """Takes the output of READ_WAITS."""
+    seconds = re.fullmatch(r"([0-9.]{1,12}) ([0-9.]{1,12})\n", output)
+    if not seconds:
         return []
-    return [
-        Difference("starved", f"the sandbox has waited {waited:.1f} s for a CPU, and has used one for {used:.1f} s")
-    ]
+    return [Difference("starved", f"the sandbox has waited {seconds[1]} s for a CPU, and used one for {seconds[2]} s")]

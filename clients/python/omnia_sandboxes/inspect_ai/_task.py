@@ -102,7 +102,8 @@ def _read(config: SandboxEnvironmentConfigType | None, metadata: Mapping[str, ob
         return _native(config)
     if isinstance(config, ComposeConfig):
         text = yaml.safe_dump(config.model_dump(mode="json", by_alias=True, exclude_none=True))
-        return _compose(File(text, Path(), os.environ, PROJECT))
+        # Inspect has loaded the current folder's .env by its own rules, and Compose would not read that file.
+        return _compose(File(text, Path(), os.environ, PROJECT, reads_env=False))
     if not isinstance(config, str):
         raise ValueError("give a compose file, a Dockerfile, a ComposeConfig or an OmniaConfig")
     file = Path(config).absolute()

@@ -3,7 +3,8 @@ apt:
   facts:
     server: eventually redis-cli ping; redis-cli set k v; ps -o user= -C redis-server
     verified: dpkg --verify redis-server tar | grep -vc /usr/share || true
-    removed: service redis-server stop >/dev/null; apt-get purge --yes redis-server >/dev/null 2>&1 && ! which redis-server
+    removed: |
+      service redis-server stop >/dev/null; apt-get purge --yes redis-server >/dev/null 2>&1 && ! which redis-server
 
 packages-in-a-build:
   dockerfile: RUN apt-get update && apt-get install --yes tmux && python3 -m venv /opt/venv

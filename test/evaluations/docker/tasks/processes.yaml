@@ -61,11 +61,13 @@ limits:
 defaults:
   facts:
     limits: ulimit -s -c -l -u -v | tr -s ' '
-    threads: python3 -c "import threading as t, time; [t.Thread(target=time.sleep, args=[1]).start() for _ in range(999)]"
+    threads: |
+      python3 -c "import threading as t, time; [t.Thread(target=time.sleep, args=[1]).start() for _ in range(999)]"
     cpus: getconf _NPROCESSORS_ONLN
     for-certificates: env | grep -ciE 'cert|trust' || true
     of-the-pod: env | grep -cE '^(KUBERNETES|NMAP)_' || true
-    other-variables: env | grep -viE 'cert|trust|^(KUBERNETES|NMAP)_|THREADS=|COUNT=|PROCS=|WORKERS=' | cut -d = -f 1 | sort
+    other-variables: |
+      env | grep -viE 'cert|trust|^(KUBERNETES|NMAP)_|THREADS=|COUNT=|PROCS=|WORKERS=' | cut -d = -f 1 | sort
     kernel: uname -srm
 
 cpuset:
