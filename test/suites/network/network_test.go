@@ -3,14 +3,11 @@ package network
 import (
 	"fmt"
 	"net/http"
-	"os"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 	"github.com/altairalabs/omnia-sandboxes/test/suites/internal/actor"
@@ -77,22 +74,9 @@ func inits(e actor.Evaluator, flags string) {
 	}
 	e.Does("kubectl sandbox init -n $NS --apply --memory 2Gi --image $1 "+flags, framework.ClientsImage)
 	if strings.Contains(flags, internet) {
-		bundle, err := os.ReadFile(e.CAFile)
-		require.NoError(e.T, err)
-		patch := fmt.Sprintf(`{"spec": {"caBundle": %q}}`, bundle)
-		e.Does(`kubectl patch -n $NS connection my-agent-internet --type=merge -p "$1"`, patch)
+		e.TrustsTrackerOnTheInternet()
 	}
-	e.Creates("first", "")
-	egress, err := e.EgressOf(e.T.Context(), podOf(e, "first"), "sandbox-tools")
-	require.NoError(e.T, err)
-	egress.Resolves(e.T, func(name string) string { return addresses[name] })
-}
-
-func podOf(e actor.Evaluator, session string) *corev1.Pod {
-	name := e.RunsPython(`import support; print(support.pod_of(Sandbox.connect("my-agent", "` + session + `")))`)
-	pod, err := e.Kube.CoreV1().Pods(e.NS).Get(e.T.Context(), name, metav1.GetOptions{})
-	require.NoError(e.T, err)
-	return pod
+	e.ResolvesForProxy(func(name string) string { return addresses[name] })
 }
 
 func keepsOneAuthority(e actor.Evaluator) {

@@ -16,7 +16,7 @@ func reachesOtherProtocols(e actor.Evaluator) {
 		"--allow packages.example.com --port 8443 --ca-file "+e.CAFile)
 	e.Creates("servers", "network=False")
 	e.RunsPython("import test_protocols; test_protocols.start_servers()")
-	servers, err := framework.NetworkOf(podOf(e, "servers"), "sandbox-tools")
+	servers, err := framework.NetworkOf(e.PodOfSession("servers"), "sandbox-tools")
 	e.Needs(err)
 	for outside, inside := range map[string]string{
 		framework.OutsideHost + ":22":  "2201",

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
@@ -33,4 +34,27 @@ func (p Person) AwaitsOutcome(name string, attempt Connection, want string) {
 	framework.Eventually(p.T, framework.PodTimeout, name+" is "+want, try, func(outcome string) bool {
 		return strings.TrimSpace(outcome) == want
 	})
+}
+
+// TrustsTrackerOnTheInternet gives the Connection of init --internet the certificate authority of the mock hosts.
+func (e Evaluator) TrustsTrackerOnTheInternet() {
+	patch := fmt.Sprintf(`{"spec": {"caBundle": %q}}`, e.Tracker.CABundle)
+	e.Does(`kubectl patch -n $NS connection my-agent-internet --type=merge -p "$1"`, patch)
+}
+
+// ResolvesForProxy is the name server of the runtime's egress proxy, as framework.Egress.Resolves describes. It leaves
+// the sandbox of the session first running, which keeps the proxy.
+func (e Evaluator) ResolvesForProxy(address func(name string) string) {
+	e.Creates("first", "")
+	egress, err := e.EgressOf(e.T.Context(), e.PodOfSession("first"), "sandbox-tools")
+	require.NoError(e.T, err)
+	egress.Resolves(e.T, address)
+}
+
+// PodOfSession returns the pod of a session's sandbox in the runtime my-agent.
+func (e Evaluator) PodOfSession(session string) *corev1.Pod {
+	name := e.RunsPython(`import support; print(support.pod_of(Sandbox.connect("my-agent", "` + session + `")))`)
+	pod, err := e.Kube.CoreV1().Pods(e.NS).Get(e.T.Context(), name, metav1.GetOptions{})
+	require.NoError(e.T, err)
+	return pod
 }

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/test/doubles"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
@@ -59,16 +58,7 @@ func resolver(address string) func(name string) string {
 func initsClass(e actor.Evaluator, image string) {
 	e.ClustersRegistry().CreateSecret(e.NS, "pull")
 	e.Does(`kubectl sandbox init -n $NS --apply --evaluations --internet --image $1 --images "${1%:*}"
-		kubectl patch -n $NS sbc my-agent-shell --type=merge -p 'spec: {imagePullSecrets: [{name: pull}]}'
-		kubectl patch -n $NS connection my-agent-internet --type=merge -p "$2"`,
-		image, fmt.Sprintf(`{"spec": {"caBundle": %q}}`, e.Tracker.CABundle))
-
-	// This sandbox pulls the image, and keeps the egress proxy running, which needs a name server from the test.
-	e.Creates("first", "")
-	name := e.RunsPython(`import support; print(support.pod_of(Sandbox.connect("my-agent", "first")))`)
-	pod, err := e.Kube.CoreV1().Pods(e.NS).Get(e.T.Context(), name, metav1.GetOptions{})
-	require.NoError(e.T, err)
-	egress, err := e.EgressOf(e.T.Context(), pod, "sandbox-tools")
-	require.NoError(e.T, err)
-	egress.Resolves(e.T, resolver(framework.PublicHost))
+		kubectl patch -n $NS sbc my-agent-shell --type=merge -p 'spec: {imagePullSecrets: [{name: pull}]}'`, image)
+	e.TrustsTrackerOnTheInternet()
+	e.ResolvesForProxy(resolver(framework.PublicHost)) // its sandbox also pulls the image
 }
