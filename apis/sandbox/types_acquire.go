@@ -55,6 +55,8 @@ type SandboxSettings struct {
 	SharedMemory    *resource.Quantity
 	Hosts           *AllowedHosts
 	Group           *SandboxGroup
+	Volumes         []VolumeMount
+	GPUs            int32
 }
 
 type Declaration struct {
@@ -183,4 +185,6 @@ type SandboxPlan struct {
 	Hosts              []string
 	AllPublicHosts     bool
 	TransparentNetwork bool
+	Volumes            []VolumeMount
+	MaxGPUs            int32
 }

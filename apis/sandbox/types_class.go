@@ -64,6 +64,8 @@ type SandboxClassSpec struct {
 	Reuse              bool
 	Readiness          *Readiness
 	Filesystem         *Filesystem
+	Volumes            []DataVolume
+	GPUs               *ClassGPUs
 	SuspendIdle        bool
 	Resources          corev1.ResourceRequirements
 	Trusted            bool
@@ -105,6 +107,27 @@ type AllowedSettings struct {
 	MaxMemory *resource.Quantity
 	MaxDisk   *resource.Quantity
 	Groups    bool
+}
+
+type DataVolume struct {
+	Name                  string
+	PersistentVolumeClaim string
+	Image                 string
+	MountPath             string
+	Access                MountAccess
+	Optional              bool
+}
+
+type VolumeMount struct {
+	Name      string
+	MountPath string
+	Access    MountAccess
+}
+
+type ClassGPUs struct {
+	Resource         corev1.ResourceName
+	Max              int32
+	RuntimeClassName string
 }
 
 type ToolServer struct {

@@ -34,6 +34,7 @@ type SandboxSearchStatus struct {
 	Continue    string
 	WithinLimit bool
 	Declared    []DeclaredSandbox
+	Volumes     []string
 }
 
 type DeclaredSandbox struct {
@@ -72,6 +73,7 @@ type SandboxInfo struct {
 	CPU            *resource.Quantity
 	Memory         *resource.Quantity
 	Disk           *resource.Quantity
+	Volumes        []VolumeMount
 }
 
 // +k8s:deepcopy-gen:interfaces=k8s.io/apimachinery/pkg/runtime.Object

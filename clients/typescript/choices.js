@@ -1,9 +1,11 @@
-// The image, the size and the network that a caller chooses for one sandbox.
+// The image, size, volumes and network that a caller chooses for one sandbox.
 import { wrongOption } from "./options.js";
 
 export const mib = 2 ** 20;
 /** In a list of hosts, this allows all that the Connections do. */
 export const allHosts = "*";
+const maxGPUs = 64;
+const volumePattern = /^([a-z0-9-]+)(?::(\/[^:]*))?(?::(ro|rw))?$/;
 const quantityPattern = /^(\d+\.?\d*|\.\d+)(?:([eE][-+]?\d{1,2})|([KMGTPE]i|[numkMGTPE])?)$/;
 /** @type {Record<string, number>} */
 const factors = Object.fromEntries([
@@ -13,7 +15,9 @@ const factors = Object.fromEntries([
 
 /**
  * @typedef {{image?: string, cpu?: string, memory?: string, disk?: string, noNetwork?: true,
- *   sharedMemory?: string, snapshot?: string, hosts?: {allow: string[]}, group?: object}} Choices
+ *   sharedMemory?: string, snapshot?: string, hosts?: {allow: string[]}, group?: object,
+ *   volumes?: VolumeMount[], gpus?: number}} Choices
+ * @typedef {{name: string, mountPath?: string, access?: string}} VolumeMount
  */
 
 /**
@@ -34,11 +38,15 @@ export function amount(text) {
  * @param {import("./typedefs.js").Settings} options
  * @returns {Choices}
  */
-export function choicesOf({ image, cpu, memory, disk, sharedMemory, network = true, hosts }) {
+export function choicesOf({ image, cpu, memory, disk, sharedMemory, network = true, hosts, volumes = [], gpus = 0 }) {
   if (image !== undefined && !(typeof image === "string" && /^\S+$/.test(image))) {
     throw wrongOption("image", image, 'a reference such as "registry.example.com/team/app:1"');
   }
   if (typeof network !== "boolean") throw wrongOption("network", network, "true or false");
+  if (!Number.isInteger(gpus) || gpus < 0 || gpus > maxGPUs) {
+    throw wrongOption("gpus", gpus, `a whole number from 0 to ${maxGPUs}`);
+  }
+  const mounts = volumeMounts(volumes);
   return {
     ...(image !== undefined && { image }),
     ...(cpu !== undefined && { cpu: cpuOf(cpu) }),
@@ -47,7 +55,22 @@ export function choicesOf({ image, cpu, memory, disk, sharedMemory, network = tr
     ...(sharedMemory !== undefined && { sharedMemory: sizeOf("sharedMemory", sharedMemory) }),
     ...(!network && { noNetwork: true }),
     ...(hosts !== undefined && { hosts: hostList(hosts) }),
+    ...(mounts.length > 0 && { volumes: mounts }),
+    ...(gpus > 0 && { gpus }),
   };
+}
+
+/** @param {readonly string[]} volumes @returns {VolumeMount[]} */
+function volumeMounts(volumes) {
+  const remedy = 'an array of NAME[:PATH][:ro], such as ["models", "cache:/var/cache/app:ro"]';
+  if (!Array.isArray(volumes)) throw wrongOption("volumes", volumes, remedy);
+  const mounts = volumes.map((entry) => {
+    const match = typeof entry === "string" && volumePattern.exec(entry);
+    if (!match) throw wrongOption("volumes", volumes, remedy);
+    const [, name, mountPath, mode] = match;
+    return { name, ...(mountPath && { mountPath }), ...(mode && { access: mode === "ro" ? "ReadOnly" : "ReadWrite" }) };
+  });
+  return mounts.sort((a, b) => (a.name < b.name ? -1 : 1)); // The server compares the lists of two calls in order.
 }
 
 /** @param {readonly string[]} hosts */
@@ -81,7 +104,7 @@ export function unconfirmed(choices, answer) {
   for (const [name, value] of Object.entries(choices)) {
     const confirmed = answer?.settings?.[name];
     // The server compares these, and a list may have been replaced since.
-    if (["hosts", "group"].includes(name) && confirmed) continue;
+    if (["hosts", "group", "volumes"].includes(name) && confirmed) continue;
     // Kubernetes rewrites a quantity in its shortest form, and may round it up to a thousandth.
     const isQuantity = ["cpu", "memory", "disk", "sharedMemory"].includes(name);
     const same = isQuantity ? Math.abs(amount(confirmed) - amount(value)) < 0.00099 : confirmed === value;

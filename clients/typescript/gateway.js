@@ -20,7 +20,7 @@ const errorClasses = [
   [Limit, /^(Max.*|TooManyRequests)$/],
   [Ended, /^(SandboxEnded|SandboxFailed)$/],
   [Forbidden, /^(Forbidden|Unauthorized|DelegationRefused|MountNotGranted|MountNotPermitted|SandboxesDisabled)$/],
-  [Forbidden, /^(SettingNotPermitted|FullRootNotAllowed|ProjectProtected|HostsNotPermitted)$/],
+  [Forbidden, /^(SettingNotPermitted|FullRootNotAllowed|ProjectProtected|HostsNotPermitted|VolumeNotAllowed)$/],
   [ImageNotFound, /^ImageNotFound$/],
   [SnapshotNotFound, /^SnapshotNotFound$/],
   [SnapshotFailed, /^SuspensionFailed$/],

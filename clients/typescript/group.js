@@ -12,7 +12,8 @@ import { checkProgress, together } from "./wait.js";
 const maxMembers = 16;
 const sharedOptions = "metadata timeout onProgress keepFor endAfter failOnLoss";
 // The options of create that a class with groups can honour, and the two that only a member has.
-const memberOptions = "image snapshot cpu memory disk sharedMemory network hosts envs sandbox networks aliases";
+const memberOptions =
+  "image snapshot cpu memory disk sharedMemory volumes gpus network hosts envs sandbox networks aliases";
 
 /** @typedef {import("./front.js").Front} Front */
 /** @typedef {import("./typedefs.js").MemberOptions} MemberOptions */

@@ -28,7 +28,7 @@ import { checkProgress } from "./wait.js";
 const connectOptions = "client sandbox namespace timeout instance port path transport";
 const createOptions = "session mountRole mountId replacesSession delegation failOnLoss onProgress signal";
 const settingOptions =
-  "envs metadata keepFor endAfter suspendAtEnd image cpu memory disk sharedMemory network hosts snapshot";
+  "envs metadata keepFor endAfter suspendAtEnd image cpu memory disk sharedMemory volumes gpus network hosts snapshot";
 const snapshotOptions = "keep timeout onProgress signal";
 const forkOptions = "timeout keepFor endAfter failOnLoss onProgress signal";
 // It is longer than the server's default limit, whose error says more.

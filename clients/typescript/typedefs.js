@@ -25,6 +25,8 @@
  * @property {number | string} [memory] A number of MiB, or a quantity such as "2Gi".
  * @property {number | string} [disk] A number of MiB, or a quantity such as "10Gi".
  * @property {number | string} [sharedMemory] The size of /dev/shm, given like memory. It needs a class with fullRoot.
+ * @property {readonly string[]} [volumes] It chooses among the class's volumes, each as NAME[:PATH][:ro].
+ * @property {number} [gpus] A number of GPUs, if the class allows that.
  * @property {boolean} [network] false gives up the network of the class.
  * @property {readonly string[]} [hosts] It limits the sandbox to these hosts from the start, as setHosts does later.
  * @property {string | Snapshot} [snapshot] The sandbox starts with its files and image. A string is a name or an ID.

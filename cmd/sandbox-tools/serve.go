@@ -11,6 +11,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/internal/nameserver"
 	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
+	"github.com/altairalabs/omnia-sandboxes/internal/volumecheck"
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver"
 )
@@ -59,6 +60,10 @@ func serveCommand(flags *flag.FlagSet) func() error {
 		o.ReuseVolumes = append(o.ReuseVolumes, path)
 		return nil
 	})
+	flags.Func(volumecheck.Flag, "path of a data volume, with :rw if it is writable; may be repeated", func(value string) error {
+		o.DataVolumes = append(o.DataVolumes, volumecheck.Parse(value))
+		return nil
+	})
 	return func() error {
 		if o.FullRoot && !isSet(flags, "workdir") {
 			o.Workdir = ""
@@ -77,11 +82,14 @@ func serveCommand(flags *flag.FlagSet) func() error {
 		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 		defer stop()
 		err := o.Run(ctx)
+		volume, isOfVolume := errors.AsType[*volumecheck.Failure](err)
 		switch { // The server reads only the exit code, because the sandbox can write to the termination message.
 		case errors.Is(err, canary.ErrReached):
 			exit(canary.ExitNotIsolated, "sandbox-tools: "+err.Error())
 		case errors.Is(err, errNoProxy):
 			exit(canary.ExitNoProxy, "sandbox-tools: "+err.Error())
+		case isOfVolume:
+			exit(volume.ExitCode(), "sandbox-tools: "+err.Error())
 		case errors.Is(err, poduse.ErrLargeLayer):
 			exit(poduse.ExitLargeLayer, "sandbox-tools: "+err.Error())
 		}

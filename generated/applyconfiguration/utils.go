@@ -71,6 +71,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.ClassConnectionApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ClassEnrolment"):
 		return &sandboxv1alpha1.ClassEnrolmentApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("ClassGPUs"):
+		return &sandboxv1alpha1.ClassGPUsApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ClassMount"):
 		return &sandboxv1alpha1.ClassMountApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ClassPort"):
@@ -101,6 +103,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.ConnectionStatusApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("Credential"):
 		return &sandboxv1alpha1.CredentialApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("DataVolume"):
+		return &sandboxv1alpha1.DataVolumeApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("Disruption"):
 		return &sandboxv1alpha1.DisruptionApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("Egress"):
@@ -263,6 +267,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.VersionReferenceApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("View"):
 		return &sandboxv1alpha1.ViewApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("VolumeMount"):
+		return &sandboxv1alpha1.VolumeMountApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("WaitLease"):
 		return &sandboxv1alpha1.WaitLeaseApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("WorkspaceDirectory"):

@@ -58,6 +58,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.ClaimReference{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClaimReference(ref),
 		v1alpha1.ClassConnection{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassConnection(ref),
 		v1alpha1.ClassEnrolment{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassEnrolment(ref),
+		v1alpha1.ClassGPUs{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassGPUs(ref),
 		v1alpha1.ClassMount{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassMount(ref),
 		v1alpha1.ClassPort{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassPort(ref),
 		v1alpha1.ClassReference{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassReference(ref),
@@ -76,6 +77,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.ConnectionSpec{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionSpec(ref),
 		v1alpha1.ConnectionStatus{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_ConnectionStatus(ref),
 		v1alpha1.Credential{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_Credential(ref),
+		v1alpha1.DataVolume{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_DataVolume(ref),
 		v1alpha1.Declaration{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_Declaration(ref),
 		v1alpha1.DeclaredMount{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_DeclaredMount(ref),
 		v1alpha1.DeclaredSandbox{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_DeclaredSandbox(ref),
@@ -213,6 +215,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.TrustTierSpec{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_TrustTierSpec(ref),
 		v1alpha1.VersionReference{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_VersionReference(ref),
 		v1alpha1.View{}.OpenAPIModelName():                             schema_omnia_sandboxes_apis_sandbox_v1alpha1_View(ref),
+		v1alpha1.VolumeMount{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_VolumeMount(ref),
 		v1alpha1.WaitLease{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_WaitLease(ref),
 		v1alpha1.WorkspaceDirectory{}.OpenAPIModelName():               schema_omnia_sandboxes_apis_sandbox_v1alpha1_WorkspaceDirectory(ref),
 		v1alpha1.WorkspaceDirectoryList{}.OpenAPIModelName():           schema_omnia_sandboxes_apis_sandbox_v1alpha1_WorkspaceDirectoryList(ref),
@@ -2592,6 +2595,43 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassEnrolment(ref common.Refe
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassGPUs(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ClassGPUs says what a GPU is in the cluster, and how many a request may have.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"resource": {
+						SchemaProps: spec.SchemaProps{
+							Description: "resource is the extended resource of the nodes' device plugin, such as nvidia.com/gpu. A pod with GPUs tolerates the NoSchedule taint of this name.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"max": {
+						SchemaProps: spec.SchemaProps{
+							Description: "max is the largest settings.gpus (1 to 64).",
+							Default:     0,
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
+					"runtimeClassName": {
+						SchemaProps: spec.SchemaProps{
+							Description: "runtimeClassName replaces that of the class for the pods that have GPUs.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"resource", "max"},
+			},
+		},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassMount(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -3042,6 +3082,33 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 							Ref:         ref(v1alpha1.Filesystem{}.OpenAPIModelName()),
 						},
 					},
+					"volumes": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"name",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "volumes are data sets, models and caches that sandboxes share (at most 16). They require toolServer.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.DataVolume{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"gpus": {
+						SchemaProps: spec.SchemaProps{
+							Description: "gpus lets a request ask for GPUs. A sandbox that asks for none gets none, whatever its image sets. It requires toolServer.",
+							Ref:         ref(v1alpha1.ClassGPUs{}.OpenAPIModelName()),
+						},
+					},
 					"suspendIdle": {
 						SchemaProps: spec.SchemaProps{
 							Description: "suspendIdle suspends an idle sandbox instead of deleting its claim. The pod is deleted, and the next acquire resumes the sandbox at the same address with its files. It requires filesystem.workspace or snapshots.",
@@ -3217,7 +3284,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.AllowedSettings{}.OpenAPIModelName(), v1alpha1.ClassConnection{}.OpenAPIModelName(), v1alpha1.ClassEnrolment{}.OpenAPIModelName(), v1alpha1.ClassMount{}.OpenAPIModelName(), v1alpha1.ClassPort{}.OpenAPIModelName(), v1alpha1.ClassUser{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.Readiness{}.OpenAPIModelName(), v1alpha1.ToolServer{}.OpenAPIModelName(), v1alpha1.View{}.OpenAPIModelName(), corev1.LocalObjectReference{}.OpenAPIModelName(), corev1.NodeAffinity{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), corev1.Toleration{}.OpenAPIModelName(), metav1.LabelSelector{}.OpenAPIModelName()},
+			v1alpha1.AllowedSettings{}.OpenAPIModelName(), v1alpha1.ClassConnection{}.OpenAPIModelName(), v1alpha1.ClassEnrolment{}.OpenAPIModelName(), v1alpha1.ClassGPUs{}.OpenAPIModelName(), v1alpha1.ClassMount{}.OpenAPIModelName(), v1alpha1.ClassPort{}.OpenAPIModelName(), v1alpha1.ClassUser{}.OpenAPIModelName(), v1alpha1.DataVolume{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.Readiness{}.OpenAPIModelName(), v1alpha1.ToolServer{}.OpenAPIModelName(), v1alpha1.View{}.OpenAPIModelName(), corev1.LocalObjectReference{}.OpenAPIModelName(), corev1.NodeAffinity{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), corev1.Toleration{}.OpenAPIModelName(), metav1.LabelSelector{}.OpenAPIModelName()},
 	}
 }
 
@@ -3911,6 +3978,64 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Credential(ref common.Referenc
 		},
 		Dependencies: []string{
 			v1alpha1.SecretKeyReference{}.OpenAPIModelName()},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_DataVolume(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "DataVolume is an existing PersistentVolumeClaim or an image that the sandboxes of a class can mount. Snapshots leave it out, the cleaning of a reused pod does not touch it, and the sandbox of a build does not get it.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"name": {
+						SchemaProps: spec.SchemaProps{
+							Description: "name is the name by which a request chooses the volume, a DNS label of at most 58 characters.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"persistentVolumeClaim": {
+						SchemaProps: spec.SchemaProps{
+							Description: "persistentVolumeClaim names a claim in the sandbox's namespace. The claim needs the label sandbox.omnia/mount with the value ReadOnly or ReadWrite, and the namespace needs sandbox.omnia/volumes=allowed.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"image": {
+						SchemaProps: spec.SchemaProps{
+							Description: "image is an image whose files are mounted in place of a claim's (at most 1024 characters). It is pulled with the class's imagePullPolicy and imagePullSecrets.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"mountPath": {
+						SchemaProps: spec.SchemaProps{
+							Description: "mountPath is an absolute path in the container (at most 1024 characters). It may not be at, above or below another volume or a folder that the sandbox needs, such as /etc and /tmp.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"access": {
+						SchemaProps: spec.SchemaProps{
+							Description: "access is ReadOnly (the default) or ReadWrite, which rules out image and filesystem.workspace.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"optional": {
+						SchemaProps: spec.SchemaProps{
+							Description: "optional mounts the volume only for a request that names it. A pool cannot serve such a request.",
+							Type:        []string{"boolean"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"name", "mountPath"},
+			},
+		},
 	}
 }
 
@@ -6230,7 +6355,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 					},
 					"settings": {
 						SchemaProps: spec.SchemaProps{
-							Description: "settings confirms the claim's image, cpu, memory, disk, sharedMemory, noNetwork, snapshot, group and current hosts, if it has any. An earlier release ignores these settings, so do not use a sandbox whose response lacks one that you asked for.",
+							Description: "settings confirms the claim's image, cpu, memory, disk, sharedMemory, noNetwork, snapshot, group, volumes, gpus and current hosts, if it has any. An earlier release ignores these settings, so do not use a sandbox whose response lacks one that you asked for.",
 							Ref:         ref(v1alpha1.SandboxSettings{}.OpenAPIModelName()),
 						},
 					},
@@ -7596,6 +7721,33 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 							Ref:         ref(v1alpha1.Filesystem{}.OpenAPIModelName()),
 						},
 					},
+					"volumes": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-map-keys": []interface{}{
+									"name",
+								},
+								"x-kubernetes-list-type": "map",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "volumes are data sets, models and caches that sandboxes share (at most 16). They require toolServer.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.DataVolume{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"gpus": {
+						SchemaProps: spec.SchemaProps{
+							Description: "gpus lets a request ask for GPUs. A sandbox that asks for none gets none, whatever its image sets. It requires toolServer.",
+							Ref:         ref(v1alpha1.ClassGPUs{}.OpenAPIModelName()),
+						},
+					},
 					"suspendIdle": {
 						SchemaProps: spec.SchemaProps{
 							Description: "suspendIdle suspends an idle sandbox instead of deleting its claim. The pod is deleted, and the next acquire resumes the sandbox at the same address with its files. It requires filesystem.workspace or snapshots.",
@@ -7765,7 +7917,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.AllowedSettings{}.OpenAPIModelName(), v1alpha1.ClassConnection{}.OpenAPIModelName(), v1alpha1.ClassEnrolment{}.OpenAPIModelName(), v1alpha1.ClassMount{}.OpenAPIModelName(), v1alpha1.ClassPort{}.OpenAPIModelName(), v1alpha1.ClassUser{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.Readiness{}.OpenAPIModelName(), v1alpha1.ToolServer{}.OpenAPIModelName(), v1alpha1.View{}.OpenAPIModelName(), corev1.LocalObjectReference{}.OpenAPIModelName(), corev1.NodeAffinity{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), corev1.Toleration{}.OpenAPIModelName()},
+			v1alpha1.AllowedSettings{}.OpenAPIModelName(), v1alpha1.ClassConnection{}.OpenAPIModelName(), v1alpha1.ClassEnrolment{}.OpenAPIModelName(), v1alpha1.ClassGPUs{}.OpenAPIModelName(), v1alpha1.ClassMount{}.OpenAPIModelName(), v1alpha1.ClassPort{}.OpenAPIModelName(), v1alpha1.ClassUser{}.OpenAPIModelName(), v1alpha1.DataVolume{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.Readiness{}.OpenAPIModelName(), v1alpha1.ToolServer{}.OpenAPIModelName(), v1alpha1.View{}.OpenAPIModelName(), corev1.LocalObjectReference{}.OpenAPIModelName(), corev1.NodeAffinity{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), corev1.Toleration{}.OpenAPIModelName()},
 	}
 }
 
@@ -8412,12 +8564,30 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxInfo(ref common.Referen
 							Ref:         ref(resource.Quantity{}.OpenAPIModelName()),
 						},
 					},
+					"volumes": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "volumes are the data volumes that the sandbox mounts.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.VolumeMount{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
 				},
 				Required: []string{"claimName", "claimUID", "sessionID", "handle", "state", "createdAt"},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.SandboxSettings{}.OpenAPIModelName(), resource.Quantity{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
+			v1alpha1.SandboxSettings{}.OpenAPIModelName(), v1alpha1.VolumeMount{}.OpenAPIModelName(), resource.Quantity{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
 	}
 }
 
@@ -8768,12 +8938,37 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxPlan(ref common.Referen
 							Format:      "",
 						},
 					},
+					"volumes": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "volumes are the data volumes that it mounts.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.VolumeMount{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"maxGPUs": {
+						SchemaProps: spec.SchemaProps{
+							Description: "maxGPUs is the class's gpus.max.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
 				},
 				Required: []string{"image", "resources", "user"},
 			},
 		},
 		Dependencies: []string{
-			corev1.ResourceRequirements{}.OpenAPIModelName()},
+			v1alpha1.VolumeMount{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName()},
 	}
 }
 
@@ -9562,7 +9757,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSearchSpec(ref common.R
 					},
 					"declared": {
 						SchemaProps: spec.SchemaProps{
-							Description: "declared asks for status.declared instead of status.items.",
+							Description: "declared asks for status.declared and status.volumes instead of status.items.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -9633,6 +9828,25 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSearchStatus(ref common
 							},
 						},
 					},
+					"volumes": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "volumes are the names of the data volumes that the classes of the declared sandboxes have, in alphabetical order.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Type:   []string{"string"},
+										Format: "",
+									},
+								},
+							},
+						},
+					},
 				},
 			},
 		},
@@ -9645,7 +9859,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSettings(ref common.Ref
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxSettings are the options that a caller can choose for a new sandbox. A pool can serve the request unless image, cpu, memory, disk, sharedMemory, noNetwork or group make the sandbox differ from the pool's. If the claim already exists with different settings, the acquire fails with DeclarationMismatch.",
+				Description: "SandboxSettings are the options that a caller can choose for a new sandbox. A pool can serve the request unless image, cpu, memory, disk, sharedMemory, noNetwork, group, volumes or gpus make the sandbox differ from the pool's. If the claim already exists with different settings, the acquire fails with DeclarationMismatch.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"variables": {
@@ -9763,11 +9977,36 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSettings(ref common.Ref
 							Ref:         ref(v1alpha1.SandboxGroup{}.OpenAPIModelName()),
 						},
 					},
+					"volumes": {
+						VendorExtensible: spec.VendorExtensible{
+							Extensions: spec.Extensions{
+								"x-kubernetes-list-type": "atomic",
+							},
+						},
+						SchemaProps: spec.SchemaProps{
+							Description: "volumes chooses among the class's optional volumes, and may give any of its volumes another path or make it read-only (at most 16). A fork inherits them, and a snapshot does not.",
+							Type:        []string{"array"},
+							Items: &spec.SchemaOrArray{
+								Schema: &spec.Schema{
+									SchemaProps: spec.SchemaProps{
+										Ref: ref(v1alpha1.VolumeMount{}.OpenAPIModelName()),
+									},
+								},
+							},
+						},
+					},
+					"gpus": {
+						SchemaProps: spec.SchemaProps{
+							Description: "gpus is the number of GPUs, up to the class's gpus.max. A fork inherits it, and a snapshot does not.",
+							Type:        []string{"integer"},
+							Format:      "int32",
+						},
+					},
 				},
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.AllowedHosts{}.OpenAPIModelName(), v1alpha1.SandboxGroup{}.OpenAPIModelName(), resource.Quantity{}.OpenAPIModelName()},
+			v1alpha1.AllowedHosts{}.OpenAPIModelName(), v1alpha1.SandboxGroup{}.OpenAPIModelName(), v1alpha1.VolumeMount{}.OpenAPIModelName(), resource.Quantity{}.OpenAPIModelName()},
 	}
 }
 
@@ -12837,6 +13076,42 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_View(ref common.ReferenceCallb
 					},
 				},
 				Required: []string{"port"},
+			},
+		},
+	}
+}
+
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_VolumeMount(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "VolumeMount says where and how a sandbox mounts one of its class's volumes.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"name": {
+						SchemaProps: spec.SchemaProps{
+							Description: "name is the volume's name in the class.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"mountPath": {
+						SchemaProps: spec.SchemaProps{
+							Description: "mountPath is an absolute path in the container. In a request, it defaults to that of the class.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+					"access": {
+						SchemaProps: spec.SchemaProps{
+							Description: "access is ReadOnly or ReadWrite. In a request, it defaults to that of the class, and may not exceed it.",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"name"},
 			},
 		},
 	}

@@ -13,6 +13,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/volumecheck"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 )
 
@@ -48,10 +49,12 @@ func Enable(pod *corev1.Pod, s *v1alpha1.Sandbox, seal keys.Seal) {
 	}
 }
 
+// volumeFlags names the volumes that the cleaning empties: all that are writable, except for the data volumes.
 func volumeFlags(c *corev1.Container) (flags []string) {
 	for _, mount := range c.VolumeMounts {
-		if !mount.ReadOnly {
-			escaped := strings.ReplaceAll(path.Clean(mount.MountPath), "$", "$$") // the kubelet would expand $(NAME)
+		escaped := strings.ReplaceAll(path.Clean(mount.MountPath), "$", "$$") // the kubelet would expand $(NAME)
+		asData := volumecheck.Mount{Path: escaped, Writable: true}.Argument()
+		if !mount.ReadOnly && !slices.Contains(c.Command, asData) {
 			flags = append(flags, volumeFlag+escaped)
 		}
 	}

@@ -153,6 +153,7 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 		Sessions: sessions.Find, EnrolmentClass: c.EnrolmentClass, MaxKeep: c.MaxKeep, PreviewDomain: c.PreviewDomain,
 		Sandboxes: boxes.FindCached, SendVariables: portproxy.SendVariables, Namespaces: namespaces, Snapshots: s.snapshots,
 		Builds: builds, Uploads: c.uploads(), Publish: s.endings.Publish,
+		VolumeClaims: volumeClaimFinder(c.Generic.SharedInformerFactory, c.Host.CoreV1()),
 	})
 	if err != nil {
 		return nil, err

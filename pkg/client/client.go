@@ -137,7 +137,7 @@ func (o *acquireOptions) pause(s v1alpha1.SandboxAcquireStatus, took time.Durati
 //   - a NotReadyError when the client's or ctx's deadline passes
 //   - an UnreachableError if the sandbox accepts no connection
 //   - a MountChangedError if the claim was replaced by one with another mount role
-//   - an UnconfirmedError if the server does not confirm the image, size, network or snapshot of spec.Settings
+//   - an UnconfirmedError if the server does not confirm the image, size, volumes, network or snapshot of spec.Settings
 //   - ctx's error if ctx is cancelled
 //   - the server's own error if the server refuses; see the Is functions of v1alpha1
 //

@@ -96,7 +96,7 @@ func (d *doctor) gVisorCaveat(ctx context.Context) string {
 	if len(gVisor) == 0 {
 		return ""
 	}
-	classes, _ := d.fullRootClasses(ctx) // a later check reports the error
+	classes, _ := d.classesInUse(ctx, hasFullRoot) // a later check reports the error
 	for _, class := range classes {
 		hasSudo := class.spec.User != nil && class.spec.User.Sudo
 		if hasSudo && slices.Contains(gVisor, ptr.Deref(class.spec.RuntimeClassName, "")) {

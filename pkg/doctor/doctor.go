@@ -125,6 +125,7 @@ func (d *doctor) prove(ctx context.Context) {
 		step{name: "DNS", run: t.dns, needs: started},
 		step{name: "Egress proxy", run: t.egressProxy, needs: started},
 		step{name: "Storage", run: t.storage, needs: started},
+		step{name: "Volumes", run: d.dataVolumes, needs: started},
 		step{name: checkImages, run: t.images, needs: started},
 		step{name: checkAdmission, run: d.admissionAfterwards, needs: started})
 	if t.namespace != "" {

@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -15,7 +14,6 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/explain"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
@@ -24,21 +22,12 @@ import (
 
 const admissionPolicyName = "omnia-sandboxes"
 
-// fullRootClass is a class with full root, in a namespace that has it or refers to it.
-type fullRootClass struct {
-	namespace string
-	ref       v1alpha1.ClassReference
-	spec      *v1alpha1.SandboxClassSpec
-}
-
-func (c fullRootClass) String() string {
-	return fmt.Sprintf("%s %s in namespace %s", c.ref.Kind, c.ref.Name, c.namespace)
-}
+func hasFullRoot(spec *v1alpha1.SandboxClassSpec) bool { return spec.FullRoot }
 
 // fullRoot checks the classes that exist, and starts no sandbox: whether a namespace may have full root is an
 // administrator's decision, which doctor does not make for its own.
 func (d *doctor) fullRoot(ctx context.Context) (Check, error) {
-	classes, err := d.fullRootClasses(ctx)
+	classes, err := d.classesInUse(ctx, hasFullRoot)
 	if err != nil || len(classes) == 0 {
 		return passed("no class asks for it"), err
 	}
@@ -72,45 +61,10 @@ func (d *doctor) fullRoot(ctx context.Context) (Check, error) {
 	return failures[0], nil
 }
 
-// fullRootClasses returns a ClusterSandboxClass once for each namespace with a ToolRegistry that refers to it.
-func (d *doctor) fullRootClasses(ctx context.Context) ([]fullRootClass, error) {
-	var own v1alpha1.SandboxClassList
-	var shared v1alpha1.ClusterSandboxClassList
-	var registries omniav1alpha1.ToolRegistryList
-	if err := cmp.Or(d.Objects.List(ctx, &own), d.Objects.List(ctx, &shared), d.Objects.List(ctx, &registries)); err != nil {
-		return nil, err
-	}
-	var classes []fullRootClass
-	add := func(class fullRootClass) {
-		if class.spec.FullRoot && !slices.Contains(classes, class) {
-			classes = append(classes, class)
-		}
-	}
-	for i := range own.Items {
-		class := &own.Items[i]
-		ref := v1alpha1.ClassReference{Kind: v1alpha1.SandboxClassKind, Name: class.Name}
-		add(fullRootClass{class.Namespace, ref, &class.Spec})
-	}
-	sharedSpecs := map[v1alpha1.ClassReference]*v1alpha1.SandboxClassSpec{}
-	for i := range shared.Items {
-		class := &shared.Items[i]
-		ref := v1alpha1.ClassReference{Kind: v1alpha1.ClusterSandboxClassKind, Name: class.Name}
-		sharedSpecs[ref] = &class.Spec.SandboxClassSpec
-	}
-	for _, registry := range registries.Items {
-		for _, declared := range registry.Spec.Sandboxes {
-			if ref := lifecycle.ClassOf(declared); sharedSpecs[ref] != nil {
-				add(fullRootClass{registry.Namespace, ref, sharedSpecs[ref]})
-			}
-		}
-	}
-	return classes, nil
-}
-
 // policyFailure returns a failed check if the admission policy would refuse the pods of a class, and otherwise the zero
 // value. It reads the policy's expressions, because the policy applies only to the server's requests and not to a dry
 // run of doctor's.
-func (d *doctor) policyFailure(ctx context.Context, classes []fullRootClass) (Check, error) {
+func (d *doctor) policyFailure(ctx context.Context, classes []classInUse) (Check, error) {
 	policy := &admissionv1.ValidatingAdmissionPolicy{}
 	if err := d.Objects.Get(ctx, client.ObjectKey{Name: admissionPolicyName}, policy); err != nil {
 		return Check{}, client.IgnoreNotFound(err)
@@ -135,13 +89,13 @@ func (d *doctor) policyFailure(ctx context.Context, classes []fullRootClass) (Ch
 }
 
 // needsNoUserNamespace reports whether the server accepts the class's RuntimeClass in place of a user namespace.
-func (d *doctor) needsNoUserNamespace(class fullRootClass) bool {
+func (d *doctor) needsNoUserNamespace(class classInUse) bool {
 	listed := strings.Split(strings.Join(d.serverFlag("--full-root-runtime-classes"), ","), ",")
 	return hostobjects.Platform{FullRootRuntimeClasses: listed}.StandsInForUserNamespace(class.spec)
 }
 
 // pod returns the pod that the server would build for the class.
-func (c fullRootClass) pod() *corev1.Pod {
+func (c classInUse) pod() *corev1.Pod {
 	return hostobjects.Pod(&v1alpha1.Sandbox{
 		ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace, Name: ownName, UID: ownName},
 		Spec: v1alpha1.SandboxSpec{
@@ -151,7 +105,7 @@ func (c fullRootClass) pod() *corev1.Pod {
 }
 
 // namespaceFailure returns a failed check if the class's namespace forbids full root, and otherwise the zero value.
-func (d *doctor) namespaceFailure(ctx context.Context, class fullRootClass) (Check, error) {
+func (d *doctor) namespaceFailure(ctx context.Context, class classInUse) (Check, error) {
 	namespace := &corev1.Namespace{}
 	err := d.Objects.Get(ctx, client.ObjectKey{Name: class.namespace}, namespace)
 	if err != nil || namespace.DeletionTimestamp != nil {
@@ -172,7 +126,7 @@ func (d *doctor) namespaceFailure(ctx context.Context, class fullRootClass) (Che
 }
 
 // nodesFailure returns a failed check if none of the class's nodes reports user namespaces, and otherwise the zero value.
-func (d *doctor) nodesFailure(ctx context.Context, class fullRootClass, all []corev1.Node) (Check, error) {
+func (d *doctor) nodesFailure(ctx context.Context, class classInUse, all []corev1.Node) (Check, error) {
 	runtimeClassName := ptr.Deref(class.spec.RuntimeClassName, "")
 	mode := class.spec.UserNamespace
 	if modes := d.serverFlag("--user-namespaces"); mode == "" && len(modes) > 0 {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -133,6 +134,10 @@ func (t *trial) objects() []client.Object {
 		change(&out.Spec)
 		return out
 	}
+	classes := map[string]v1alpha1.ClassReference{}
+	for _, name := range []string{plain, connected, withVolume, reused} {
+		classes[name] = v1alpha1.ClassReference{Kind: v1alpha1.SandboxClassKind, Name: name}
+	}
 	return append([]client.Object{
 		&corev1.ServiceAccount{ObjectMeta: t.meta(agentAccount)},
 		// An installation may bind these roles only in chosen namespaces.
@@ -147,7 +152,7 @@ func (t *trial) objects() []client.Object {
 		&v1alpha1.Connection{ObjectMeta: t.meta(ownName), Spec: v1alpha1.ConnectionSpec{
 			ConnectionAccess: v1alpha1.ConnectionAccess{Hosts: []string{"doctor.example.com"}},
 		}},
-	}, t.omniaObjects()...)
+	}, t.omniaObjects(ownName, classes)...)
 }
 
 func (t *trial) binding(role, namespace, account string) *rbacv1.RoleBinding {
@@ -160,17 +165,19 @@ func (t *trial) binding(role, namespace, account string) *rbacv1.RoleBinding {
 
 type fields = map[string]any
 
-// omniaObjects returns the ToolRegistry and the AgentRuntime. They also have the fields that Omnia's own CRDs require. Omnia starts no agent for
-// them, because the PromptPack does not exist.
-func (t *trial) omniaObjects() []client.Object {
+// omniaObjects returns a ToolRegistry and an AgentRuntime of this name. They also have the fields that Omnia's own CRDs
+// require. Omnia starts no agent for them, because the PromptPack does not exist.
+func (t *trial) omniaObjects(name string, classes map[string]v1alpha1.ClassReference) []client.Object {
 	object := func(kind string, spec fields) client.Object {
 		return &unstructured.Unstructured{Object: fields{
-			"apiVersion": omniav1alpha1.SchemeGroupVersion.String(), "kind": kind, "metadata": fields{"namespace": t.namespace, "name": ownName}, "spec": spec,
+			"apiVersion": omniav1alpha1.SchemeGroupVersion.String(), "kind": kind,
+			"metadata": fields{"namespace": t.namespace, "name": name}, "spec": spec,
 		}}
 	}
 	var sandboxes []any
-	for _, name := range []string{plain, connected, withVolume, reused} {
-		sandboxes = append(sandboxes, fields{"name": name, "classRef": fields{"kind": "SandboxClass", "name": name}})
+	for _, sandbox := range slices.Sorted(maps.Keys(classes)) {
+		ref := fields{"kind": string(classes[sandbox].Kind), "name": classes[sandbox].Name}
+		sandboxes = append(sandboxes, fields{"name": sandbox, "classRef": ref})
 	}
 	return []client.Object{
 		object("ToolRegistry", fields{
@@ -178,7 +185,7 @@ func (t *trial) omniaObjects() []client.Object {
 			"handlers":  []any{fields{"name": plain, "type": "mcp", "sandbox": fields{"name": plain}, "mcpConfig": fields{"transport": "streamable-http"}}},
 		}),
 		object("AgentRuntime", fields{
-			"toolRegistryRef": fields{"name": ownName},
+			"toolRegistryRef": fields{"name": name},
 			"sandbox":         fields{"enabled": true, "connections": []any{fields{"role": ownName, "connection": ownName}}},
 			"promptPackRef":   fields{"name": ownName, "track": "stable"},
 			"facade":          fields{"type": "websocket"},

@@ -40,11 +40,17 @@ var remedies = map[string]string{
 	v1alpha1.ReasonNoUserNamespace:      "Change the user, nodeSelector or runtimeClassName of {class}, or add nodes that support user namespaces.",
 	v1alpha1.ReasonQueueWaitExceeded:    "Raise the limit that is named above, or wait until fewer sandboxes are in use.",
 
-	v1alpha1.ReasonSettingNotPermitted: "Ask for an image and a size that {class} allows, or widen its allowedSettings.",
+	v1alpha1.ReasonSettingNotPermitted: "Ask for settings that {class} allows, or widen its allowedSettings, volumes or gpus.",
 	v1alpha1.ReasonImageNotFound: "If the image's name is wrong, ask for a new sandbox with the right one. " +
 		"Otherwise push the image, or give {class} imagePullSecrets that may pull it. " +
 		"The nodes must trust the registry's certificate. If they use a mirror, check that its upstream is up.",
 	v1alpha1.ReasonFullRootNotAllowed: "Ask an administrator to run the command above, or use a class without fullRoot.",
+
+	v1alpha1.ReasonVolumeNotAllowed: "Follow the advice above, or remove the volume from {class}.",
+	v1alpha1.ReasonVolumeUnusable:   "Follow the advice above, or remove the volume from {class}.",
+	v1alpha1.ReasonWaitingForVolume: "Follow the advice above. The pod starts as soon as its node can mount the volume.",
+	v1alpha1.ReasonWaitingForGPU: "Wait until another pod gives up its GPUs, or add a node that has some. " +
+		"If no node lists the resource, install its device plugin, or correct gpus.resource of {class}.",
 
 	v1alpha1.ReasonRestoring: "Wait: its snapshot is being restored. If that makes no progress, check the store: " +
 		"kubectl get deployment sandbox-snapshot-store -n sandbox-system",

@@ -128,6 +128,9 @@ func (f Facts) details() (out []Detail) {
 			add("User", "%s, in a sandbox with full root", cmp.Or(f.Class.UserName(), "that of the class"))
 		}
 		add("May reach", "%s", f.egress())
+		for _, volume := range f.Class.Volumes {
+			add("Volume", "%s", volumeDetail(volume))
+		}
 	}
 	if settings := Settings(spec); settings != "" {
 		add("Settings", "%s", settings)

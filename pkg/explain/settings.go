@@ -15,8 +15,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
-// Settings describes the snapshot, the image, the size and the network that a claim has chosen, without spaces so that
-// it fits a column. It is empty if the claim has chosen none of them.
+// Settings describes the snapshot, image, size, volumes and network that a claim has chosen, without spaces so that it
+// fits a column. It is empty if the claim has chosen none of them.
 func Settings(claim *v1alpha1.SandboxClaimSpec) string {
 	settings := lifecycle.SettingsOf(claim)
 	var parts []string
@@ -36,6 +36,12 @@ func Settings(claim *v1alpha1.SandboxClaimSpec) string {
 	add("memory", settings.Memory)
 	add("disk", settings.Disk)
 	add("shm", settings.SharedMemory)
+	if settings.GPUs > 0 {
+		parts = append(parts, fmt.Sprint("gpus=", settings.GPUs))
+	}
+	for _, volume := range settings.Volumes {
+		parts = append(parts, "volume="+volume.Name)
+	}
 	if settings.NoNetwork {
 		parts = append(parts, "no-network")
 	}
@@ -96,7 +102,18 @@ func sizeOf(class *v1alpha1.SandboxClassSpec) string {
 	add("cpu", corev1.ResourceCPU)
 	add("memory", corev1.ResourceMemory)
 	add("disk", corev1.ResourceEphemeralStorage)
+	if class.GPUs != nil {
+		add("GPUs", class.GPUs.Resource)
+	}
 	return strings.Join(parts, ", ")
+}
+
+func volumeDetail(volume v1alpha1.DataVolume) string {
+	source := "PersistentVolumeClaim " + volume.PersistentVolumeClaim
+	if volume.Image != "" {
+		source = "the image " + volume.Image
+	}
+	return fmt.Sprintf("%s at %s, %s, from %s", volume.Name, volume.MountPath, volume.Access, source)
 }
 
 // sizeRemedy is for a size of the claim's own that no node fits, which a change of the class's limits would not help.

@@ -18,7 +18,8 @@ var ordinaryWaits = []string{
 	"", v1alpha1.ReasonAccepted, v1alpha1.ReasonCreating, v1alpha1.ReasonPodNotReady, v1alpha1.ReasonClearingPrevious,
 	v1alpha1.ReasonResuming, v1alpha1.ReasonWaitingForEgressProxy, v1alpha1.ReasonWaitingForStorage, v1alpha1.ReasonBootstrapping,
 	v1alpha1.ReasonAttestationGated, v1alpha1.ReasonWaitingForSnapshot, v1alpha1.ReasonRefilling,
-	v1alpha1.ReasonRestoring, v1alpha1.ReasonCleaning, v1alpha1.ReasonWaitingForGroup,
+	v1alpha1.ReasonRestoring, v1alpha1.ReasonCleaning, v1alpha1.ReasonWaitingForGroup, v1alpha1.ReasonWaitingForGPU,
+	v1alpha1.ReasonWaitingForVolume,
 	v1alpha1.ReasonCeilingReached, v1alpha1.ReasonSessionLimit, v1alpha1.ReasonInstanceLimit, v1alpha1.ReasonQuotaExceeded,
 }
 

@@ -136,7 +136,9 @@ func imageVolume(name, image string) corev1.Volume {
 
 // HasImageVolume reports whether a pod was given to MountTools.
 func HasImageVolume(pod *corev1.Pod) bool {
-	return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Image != nil })
+	return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
+		return v.Image != nil && !strings.HasPrefix(v.Name, v1alpha1.DataVolumePrefix)
+	})
 }
 
 // ImageVolumeFailure returns the container runtime's message if it seems to have failed to mount a pod's image volume.

@@ -81,10 +81,13 @@ func NodeOf(node *corev1.Node) Node {
 	return out
 }
 
-// MayHaveUserNamespace says whether a class's pods can have a user namespace of their own, if their nodes can. The handler of a RuntimeClass may not
-// support it, and a workspace is mostly on NFS, which cannot be mounted with mapped owners.
+// MayHaveUserNamespace reports whether a class's pods can have a user namespace of their own, if their nodes can. The
+// handler of a RuntimeClass may not support it, and NVIDIA's hooks may fail in it. A PersistentVolumeClaim is often on
+// NFS, which cannot be mounted with mapped owners.
 func MayHaveUserNamespace(class *v1alpha1.SandboxClassSpec) bool {
-	return class.RuntimeClassName == nil && (class.Filesystem == nil || class.Filesystem.Workspace == nil)
+	hasWorkspace := class.Filesystem != nil && class.Filesystem.Workspace != nil
+	hasClaim := hasWorkspace || len(lifecycle.VolumeClaimNames(class)) > 0
+	return class.RuntimeClassName == nil && !hasClaim && class.GPUCount() == 0
 }
 
 // NodesFor returns the nodes that a pod may be scheduled to. Nodes with taints count, because a taint may be removed before the pod is scheduled.

@@ -90,6 +90,12 @@ func observeExit(out *lifecycle.PodObserved, container string, exit *corev1.Cont
 		_ = json.Unmarshal([]byte(exit.Message), &said) // if it was killed, it said nothing, and is started again
 		which, out.PrepareReason, out.PrepareFailure = "init container", said.Reason, said.Message
 	}
+	if container == v1alpha1.SandboxContainer {
+		out.ExitCode = exit.ExitCode
+	}
+	if exit.Reason == "StartError" { // the message is the container runtime's, since nothing has run
+		out.StartError = exit.Message
+	}
 	out.LastExit = fmt.Sprintf("its %s ended with exit code %d (%s)", which, exit.ExitCode, exit.Reason)
 }
 

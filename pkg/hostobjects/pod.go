@@ -87,6 +87,12 @@ func Pod(s *v1alpha1.Sandbox, name string) *corev1.Pod {
 	if s.Spec.Workspace != nil {
 		mountWorkspace(pod, s)
 	}
+	if len(s.Spec.Class.Volumes) > 0 {
+		mountDataVolumes(pod, s)
+	}
+	if s.Spec.Class.GPUs != nil {
+		confineGPUs(&pod.Spec, &s.Spec.Class)
+	}
 	pod.Annotations = map[string]string{SafeToEvict: "true"}
 	if s.Spec.ClaimRef != nil {
 		Protect(pod)

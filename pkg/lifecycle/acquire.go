@@ -127,7 +127,7 @@ func NextStep(in AcquireFacts) AcquireStep {
 func NeedsFixing(reason string) bool {
 	switch reason {
 	case v1alpha1.ReasonPodRefused, v1alpha1.ReasonNameTaken, v1alpha1.ReasonEgressNotIsolated,
-		v1alpha1.ReasonFullRootNotAllowed, v1alpha1.ReasonProjectProtected:
+		v1alpha1.ReasonFullRootNotAllowed, v1alpha1.ReasonProjectProtected, v1alpha1.ReasonVolumeNotAllowed:
 		return true
 	}
 	return false
@@ -163,12 +163,12 @@ func mayBeReplaced(in AcquireFacts) bool {
 }
 
 // causeFixed says whether the cause of a claim's failure has been fixed. An acquire has already checked that the AgentRuntime exists and
-// allows sandboxes, and it checks the Connections, the settings, the projects and the permission for full root before
-// it creates a claim.
+// allows sandboxes, and it checks the Connections, the settings, the projects, the volumes and the permission for full
+// root before it creates a claim.
 func causeFixed(in AcquireFacts) bool {
 	switch reason := v1alpha1.ReadyCondition(in.Claim.Status.Conditions).Reason; reason {
 	case v1alpha1.ReasonAgentRuntimeNotFound, v1alpha1.ReasonSandboxesDisabled, v1alpha1.ReasonSettingNotPermitted,
-		v1alpha1.ReasonFullRootNotAllowed, v1alpha1.ReasonProjectProtected:
+		v1alpha1.ReasonFullRootNotAllowed, v1alpha1.ReasonProjectProtected, v1alpha1.ReasonVolumeNotAllowed:
 		return true
 	case v1alpha1.ReasonClassNotFound:
 		return in.ClassExists

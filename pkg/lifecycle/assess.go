@@ -101,6 +101,8 @@ type PodObserved struct {
 	LostNode                      string // the pod's node, if that is why the pod is not ready
 	WaitingReason, WaitingMessage string // the kubelet's, if a container is not running
 	LastExit                      string // how a container that is not ready last ended; empty if it never did
+	ExitCode                      int32  // of the sandbox's container, if it is not running
+	StartError                    string // the container runtime's message, if that container could not be started
 	PrepareReason, PrepareFailure string // what the init container said when it failed
 	Unisolated                    bool   // the init container has let it start although its NetworkPolicy was not enforced
 }
@@ -113,7 +115,7 @@ type Assessment struct {
 
 // finalObstacles are the reasons of the obstacles that fail a Sandbox with their own message.
 var finalObstacles = []string{
-	v1alpha1.ReasonPodNotReady, v1alpha1.ReasonNoUserNamespace,
+	v1alpha1.ReasonPodNotReady, v1alpha1.ReasonNoUserNamespace, v1alpha1.ReasonVolumeUnusable,
 	v1alpha1.ReasonRestoreFailed, v1alpha1.ReasonSnapshotNotRestorable,
 }
 

@@ -92,6 +92,9 @@ func notPermitted(class *v1alpha1.SandboxClassSpec, request Request) string {
 				"allowedSettings.%s", choice.setting, &choice.asked, name, &choice.largest, choice.maxField)
 		}
 	}
+	if why := cmp.Or(volumesNotPermitted(class, request), gpusNotPermitted(class, request)); why != "" {
+		return why
+	}
 	if settings.Group != nil {
 		return groupNotPermitted(name, class)
 	}
@@ -123,6 +126,10 @@ func WithSettings(class *v1alpha1.SandboxClassSpec, settings v1alpha1.SandboxSet
 	}
 	if settings.SharedMemory != nil {
 		out.Filesystem = withSharedMemory(out.Filesystem, *settings.SharedMemory)
+	}
+	out.Volumes = mountedVolumes(class.Volumes, settings.Volumes)
+	if class.GPUs != nil && settings.GPUs > 0 {
+		giveGPUs(&out, settings.GPUs)
 	}
 	return &out
 }

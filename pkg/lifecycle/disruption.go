@@ -19,10 +19,12 @@ import (
 const maxDisruptionMessage = 2048
 
 // WorkspaceFolders returns the folders whose files outlive a Sandbox's pod.
-func WorkspaceFolders(s *v1alpha1.Sandbox) []string { return workspaceFolders(&s.Spec.Class) }
+func WorkspaceFolders(s *v1alpha1.Sandbox) []string {
+	return append(workspaceFolders(&s.Spec.Class), writableVolumeFolders(&s.Spec.Class)...)
+}
 
 func workspaceFolders(class *v1alpha1.SandboxClassSpec) []string {
-	if class == nil || !hasWorkspace(class) {
+	if !hasWorkspace(class) {
 		return nil
 	}
 	return []string{path.Clean(class.Filesystem.Workspace.MountPath)}
@@ -30,10 +32,13 @@ func workspaceFolders(class *v1alpha1.SandboxClassSpec) []string {
 
 // mountedFolders returns the folders whose files outlive a claim's Sandbox. A scratch directory does not.
 func mountedFolders(claim *v1alpha1.SandboxClaim, class *v1alpha1.SandboxClassSpec) []string {
-	if claim.Spec.Mounted().Role == v1alpha1.MountRoleScratch {
+	switch {
+	case class == nil:
 		return nil
+	case claim.Spec.Mounted().Role == v1alpha1.MountRoleScratch:
+		return writableVolumeFolders(class)
 	}
-	return workspaceFolders(class)
+	return append(workspaceFolders(class), writableVolumeFolders(class)...)
 }
 
 // Suspended describes the suspension of a claim's Sandbox.

@@ -123,7 +123,8 @@ func (g Group) Expire(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, runtime
 		return Expiry{Delete: true, Cause: ExpiredGroup}, 0
 	}
 	expiry, after := Expire(g.withSharedUse(claim), runtime, now)
-	blocked := isPendingFor(claim, v1alpha1.ReasonUnschedulable) || isPendingFor(claim, v1alpha1.ReasonPodRefused)
+	blocked := isPendingFor(claim, v1alpha1.ReasonUnschedulable) || isPendingFor(claim, v1alpha1.ReasonPodRefused) ||
+		isPendingFor(claim, v1alpha1.ReasonWaitingForGPU)
 	if !blocked || claim.Status.BoundAt != nil || s == nil {
 		return expiry, after
 	}

@@ -42,6 +42,8 @@ type Places struct {
 	FullRootRefusal string
 	// Storage is the namespace's workspace volume. It matters only if a pool or an Unbound claim has a class with a workspace.
 	Storage Storage
+	// VolumeClaims has the claims of the data volumes in Classes, and of those in the free Sandboxes.
+	VolumeClaims VolumeClaims
 	// Projects are those of the namespace. They matter only if the request of an Unbound claim NeedsProjects.
 	Projects Projects
 	// OfNamespace are the claims of all runtimes in the namespace. They matter only if an Unbound claim MayBeNested.
@@ -147,8 +149,7 @@ func (p Places) Decide() Decision {
 	bound, extra := p.bound()
 	free := newStock(p.Sandboxes, p.Now)
 	free.images = p.NodeImages
-	maybeUsed := free.remove(p.maybeUsed)
-	out := Decision{Delete: append(extra, maybeUsed...)}
+	out := Decision{Delete: append(extra, free.remove(p.servesNobody)...)}
 	session := newSessions(p.Runtime.MaxPerSession(), len(p.Claims))
 	var waiting []*v1alpha1.SandboxClaim
 	for _, claim := range p.Claims {
@@ -289,10 +290,21 @@ func (p Places) resolve(class *v1alpha1.SandboxClassSpec, request Request) (*v1a
 		ToolsImage: p.ToolsImage, Volume: ptr.Deref(p.Storage.Volume, v1alpha1.WorkspaceVolume{}), Limits: p.Limits,
 		Projects: p.Projects,
 	})
-	if spec != nil && spec.Workspace != nil && p.Storage.Volume == nil {
+	if spec == nil {
+		return nil, verdict
+	}
+	if why := p.VolumeClaims.Refusal(&spec.Class); why != "" {
+		return nil, failed(v1alpha1.ReasonVolumeNotAllowed, why)
+	}
+	if spec.Workspace != nil && p.Storage.Volume == nil {
 		return nil, p.Storage.Verdict
 	}
 	return spec, verdict
+}
+
+// servesNobody reports whether no claim may get a free Sandbox.
+func (p Places) servesNobody(s *v1alpha1.Sandbox) bool {
+	return p.maybeUsed(s) || p.VolumeClaims.Refusal(&s.Spec.Class) != ""
 }
 
 // bound has the Sandboxes by the UID of their claim. A write that binds a free Sandbox may get no answer, and reach etcd after the claim has got

@@ -20,6 +20,7 @@ type Request struct {
 	TargetPath  string
 	Connections []v1alpha1.ConnectionBinding
 	Settings    v1alpha1.SandboxSettings // without variables, which are in no Sandbox's spec
+	ForBuild    bool
 }
 
 // RequestOf returns a claim's request.
@@ -33,6 +34,7 @@ func RequestOf(claim *v1alpha1.SandboxClaim) Request {
 		Namespace: claim.Namespace,
 		Runtime:   spec.AgentRuntimeRef, Sandbox: SandboxOf(spec.Handle), ClassRef: spec.ClassRef,
 		Mount: mount, TargetPath: spec.TargetPath, Connections: spec.Connections, Settings: CurrentSettings(claim),
+		ForBuild: BuildOfSession(spec.SessionID) != "",
 	}
 }
 
@@ -63,6 +65,9 @@ func Resolve(class *v1alpha1.SandboxClassSpec, request Request, env Environment)
 		return nil, failed(v1alpha1.ReasonSettingNotPermitted, why)
 	}
 	class = WithSettings(class, request.Settings)
+	if request.ForBuild { // its steps would change a volume, and its template would lack what they write there
+		class.Volumes = nil
+	}
 	spec := baseSpec(class, request, env)
 	if why := env.Projects.applyTo(spec.Workspace); why != "" {
 		return nil, failed(v1alpha1.ReasonProjectProtected, why)
@@ -92,7 +97,10 @@ func PlanOf(spec *v1alpha1.SandboxSpec) *v1alpha1.SandboxPlan {
 	plan := &v1alpha1.SandboxPlan{
 		Image: class.Image, Resources: *class.Resources.DeepCopy(), FullRoot: class.FullRoot,
 		Evaluations: class.Evaluations, User: userOf(class), WorkingDir: class.WorkingDir,
-		TransparentNetwork: spec.Class.HasTransparentNetwork(),
+		TransparentNetwork: spec.Class.HasTransparentNetwork(), Volumes: VolumeMounts(class),
+	}
+	if class.GPUs != nil {
+		plan.MaxGPUs = class.GPUs.Max
 	}
 	if spec.Egress != nil {
 		plan.Hosts = connections.Hosts(spec.Egress)

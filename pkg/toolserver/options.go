@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/nameserver"
+	"github.com/altairalabs/omnia-sandboxes/internal/volumecheck"
 )
 
 // Options are the flags of sandbox-tools serve.
@@ -55,4 +56,6 @@ type Options struct {
 	ReuseKey string
 	// ReuseVolumes are emptied between those claims.
 	ReuseVolumes []string
+	// DataVolumes are shared with other sandboxes. The tool server checks them, and then leaves them to the commands.
+	DataVolumes []volumecheck.Mount
 }

@@ -92,6 +92,9 @@ type server struct {
 // apt for root.
 func (o Options) Run(ctx context.Context) error {
 	process.ReserveThreads()
+	if err := o.checkDataVolumes(); err != nil {
+		return err
+	}
 	if o.ReuseKey == "" {
 		return o.serve(ctx, nil)
 	}
@@ -125,7 +128,7 @@ func (o Options) serve(ctx context.Context, guard *poduse.Guard) error {
 		return err
 	}
 	if os.Getpid() == 1 && os.Getuid() == 0 && !o.FullRoot {
-		removeClosedFolders(aptFolders, filesystem.Writable)
+		removeClosedFolders(o.outsideDataVolumes(aptFolders), filesystem.Writable)
 		configureApt(aptSettingsFile(), aptSettingsOfImage)
 	}
 	if s.snapshots != nil { // What has been prepared so far counts as part of the image.

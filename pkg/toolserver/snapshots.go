@@ -33,6 +33,9 @@ func (o Options) newSnapshots(template snapshot.Template, builder *build.Builder
 	if err != nil {
 		return nil, fmt.Errorf("--snapshot-volume: %w: give the path at which a volume is mounted", err)
 	}
+	for _, volume := range o.DataVolumes {
+		tree.AddDataVolume(volume.Path)
+	}
 	builder.Tree = tree
 	config := snapshot.Config{
 		Sandbox: o.Snapshots, Tree: tree, Await: o.AwaitSnapshot, StateDir: stateFolder, Template: template,

@@ -38,6 +38,7 @@ var codes = map[metav1.StatusReason]int32{
 
 	v1alpha1.StatusReasonSettingNotPermitted: http.StatusForbidden,
 	v1alpha1.StatusReasonFullRootNotAllowed:  http.StatusForbidden,
+	v1alpha1.StatusReasonVolumeNotAllowed:    http.StatusForbidden,
 	v1alpha1.StatusReasonImageNotFound:       http.StatusUnprocessableEntity,
 
 	v1alpha1.StatusReasonSnapshotsUnavailable:  http.StatusUnprocessableEntity,

@@ -42,6 +42,7 @@ type Config struct {
 	Authorizer     authorizer.Authorizer // says whether a caller may act for a runtime whose ServiceAccount it is not
 	Classes        ClassFinder
 	Namespaces     corev1listers.NamespaceLister
+	VolumeClaims   acquire.VolumeClaimFinder
 	Connections    ConnectionFinder
 	Sessions       SessionFinder
 	EnrolmentClass string // the ClusterSandboxClass of an enrolment that names none
@@ -126,7 +127,7 @@ func withSubresources(store *claims.Store, cfg Config) *Storage {
 		Status: &status.REST{Store: store.Status},
 		Acquire: acquire.NewREST(shared, acquire.Config{
 			Namespaces: cfg.Namespaces, Sessions: cfg.Sessions, Free: cfg.Free, Pools: cfg.Pools,
-			Snapshots: cfg.Snapshots,
+			Snapshots: cfg.Snapshots, VolumeClaims: cfg.VolumeClaims,
 		}),
 		Enrol:   claims.NewEnrolREST(shared, cfg.EnrolmentClass),
 		Touch:   touch,

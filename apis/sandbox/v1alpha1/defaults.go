@@ -52,6 +52,8 @@ func SetDefaults_ScratchVolume(v *ScratchVolume) {
 	}
 }
 
+func SetDefaults_DataVolume(v *DataVolume) { v.Access = cmp.Or(v.Access, MountReadOnly) }
+
 func SetDefaults_ClassMount(m *ClassMount) {
 	if m.Access == "" {
 		m.Access = MountReadWrite

@@ -1,6 +1,8 @@
 package v1alpha1
 
 import (
+	"slices"
+
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/utils/ptr"
 )
@@ -12,7 +14,7 @@ func (s *SandboxSettings) ToConfirm() *SandboxSettings {
 	}
 	return &SandboxSettings{
 		Image: s.Image, CPU: s.CPU, Memory: s.Memory, Disk: s.Disk, NoNetwork: s.NoNetwork, Snapshot: s.Snapshot,
-		SharedMemory: s.SharedMemory, Hosts: s.Hosts, Group: s.Group,
+		SharedMemory: s.SharedMemory, Hosts: s.Hosts, Group: s.Group, Volumes: s.Volumes, GPUs: s.GPUs,
 	}
 }
 
@@ -40,12 +42,27 @@ func UnconfirmedSetting(asked, confirmed *SandboxSettings) string {
 		return "disk"
 	case !confirms(got.SharedMemory, want.SharedMemory):
 		return "sharedMemory"
+	case len(want.Volumes) > 0 && !slices.Equal(want.Volumes, got.Volumes):
+		return "volumes"
+	case want.GPUs != 0 && want.GPUs != got.GPUs:
+		return "gpus"
 	}
 	return ""
 }
 
 func confirms(got, want *resource.Quantity) bool {
 	return want == nil || got != nil && got.Equal(*want)
+}
+
+// VisibleGPUs is the variable by which NVIDIA's container runtime gives a container GPUs, whatever its pod has requested.
+const VisibleGPUs = "NVIDIA_VISIBLE_DEVICES"
+
+// GPUCount returns how many GPUs a Sandbox with this copy of its class has.
+func (s *SandboxClassSpec) GPUCount() int64 {
+	if s.GPUs == nil {
+		return 0
+	}
+	return s.Resources.Limits.Name(s.GPUs.Resource, resource.DecimalSI).Value()
 }
 
 // Group returns the group that the claim was acquired for; nil if there is none.

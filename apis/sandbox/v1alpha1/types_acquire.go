@@ -132,8 +132,8 @@ type SandboxAcquireSpec struct {
 }
 
 // SandboxSettings are the options that a caller can choose for a new sandbox. A pool can serve the request unless image,
-// cpu, memory, disk, sharedMemory, noNetwork or group make the sandbox differ from the pool's. If the claim already
-// exists with different settings, the acquire fails with DeclarationMismatch.
+// cpu, memory, disk, sharedMemory, noNetwork, group, volumes or gpus make the sandbox differ from the pool's. If the
+// claim already exists with different settings, the acquire fails with DeclarationMismatch.
 type SandboxSettings struct {
 	// variables are environment variables for every command (at most 128, and 32 KiB in total). The class must have toolServer.
 	// They are stored encrypted and never returned. However, the sandbox can read them, and therefore so can anyone who may use its
@@ -190,6 +190,14 @@ type SandboxSettings struct {
 	// allowedSettings.groups. A session has at most one group at a time.
 	// +optional
 	Group *SandboxGroup `json:"group,omitempty"`
+	// volumes chooses among the class's optional volumes, and may give any of its volumes another path or make it
+	// read-only (at most 16). A fork inherits them, and a snapshot does not.
+	// +optional
+	// +listType=atomic
+	Volumes []VolumeMount `json:"volumes,omitempty"`
+	// gpus is the number of GPUs, up to the class's gpus.max. A fork inherits it, and a snapshot does not.
+	// +optional
+	GPUs int32 `json:"gpus,omitempty"`
 }
 
 // Declaration selects what a new sandbox mounts. It is authorised for a verified user.
@@ -240,6 +248,13 @@ type SandboxPlan struct {
 	// transparentNetwork is true if its programs need no proxy variables.
 	// +optional
 	TransparentNetwork bool `json:"transparentNetwork,omitempty"`
+	// volumes are the data volumes that it mounts.
+	// +optional
+	// +listType=atomic
+	Volumes []VolumeMount `json:"volumes,omitempty"`
+	// maxGPUs is the class's gpus.max.
+	// +optional
+	MaxGPUs int32 `json:"maxGPUs,omitempty"`
 }
 
 // SandboxAcquireStatus is the response to an acquire. If it has no addresses, retry after retryAfterSeconds.
@@ -259,9 +274,9 @@ type SandboxAcquireStatus struct {
 	// mount is what the claim mounts, and is unset for scratch. If it is set, use mustExist in later acquires of this handle.
 	// +optional
 	Mount *SandboxMount `json:"mount,omitempty"`
-	// settings confirms the claim's image, cpu, memory, disk, sharedMemory, noNetwork, snapshot, group and current
-	// hosts, if it has any. An earlier release ignores these settings, so do not use a sandbox whose response lacks one
-	// that you asked for.
+	// settings confirms the claim's image, cpu, memory, disk, sharedMemory, noNetwork, snapshot, group, volumes, gpus
+	// and current hosts, if it has any. An earlier release ignores these settings, so do not use a sandbox whose
+	// response lacks one that you asked for.
 	// +optional
 	Settings *SandboxSettings `json:"settings,omitempty"`
 	// created is true when this call created the claim.

@@ -191,6 +191,19 @@ type SandboxClassSpec struct {
 	// +optional
 	// +k8s:optional
 	Filesystem *Filesystem `json:"filesystem,omitempty"`
+	// volumes are data sets, models and caches that sandboxes share (at most 16). They require toolServer.
+	// +optional
+	// +listType=map
+	// +listMapKey=name
+	// +k8s:maxItems=16
+	// +k8s:listType=map
+	// +k8s:listMapKey=name
+	Volumes []DataVolume `json:"volumes,omitempty"`
+	// gpus lets a request ask for GPUs. A sandbox that asks for none gets none, whatever its image sets. It requires
+	// toolServer.
+	// +optional
+	// +k8s:optional
+	GPUs *ClassGPUs `json:"gpus,omitempty"`
 	// suspendIdle suspends an idle sandbox instead of deleting its claim. The pod is deleted, and the next acquire resumes the
 	// sandbox at the same address with its files. It requires filesystem.workspace or snapshots.
 	// +optional
@@ -313,6 +326,23 @@ type AllowedSettings struct {
 	Groups bool `json:"groups,omitempty"`
 }
 
+// ClassGPUs says what a GPU is in the cluster, and how many a request may have.
+type ClassGPUs struct {
+	// resource is the extended resource of the nodes' device plugin, such as nvidia.com/gpu. A pod with GPUs tolerates
+	// the NoSchedule taint of this name.
+	// +k8s:opaqueType
+	Resource corev1.ResourceName `json:"resource"`
+	// max is the largest settings.gpus (1 to 64).
+	// +k8s:minimum=1
+	// +k8s:maximum=64
+	Max int32 `json:"max"`
+	// runtimeClassName replaces that of the class for the pods that have GPUs.
+	// +optional
+	// +k8s:optional
+	// +k8s:format=k8s-long-name
+	RuntimeClassName string `json:"runtimeClassName,omitempty"`
+}
+
 const (
 	// DefaultUID is the user ID of a sandbox whose class names none, and of every sandbox with a workspace.
 	DefaultUID int64 = 65532
@@ -325,8 +355,9 @@ const (
 type UserNamespaceMode string
 
 const (
-	// UserNamespaceAuto uses a user namespace if a probe pod with one has started on every kind of node that the pod may run on. A
-	// pod with a workspace or a RuntimeClass does not get one unless it runs as root.
+	// UserNamespaceAuto uses a user namespace if a probe pod with one has started on every kind of node that the pod may
+	// run on. A pod with a workspace, a PersistentVolumeClaim, GPUs or a RuntimeClass does not get one unless it runs as
+	// root.
 	UserNamespaceAuto UserNamespaceMode = "Auto"
 	// UserNamespaceAlways always uses a user namespace. The pod does not start on a node that cannot provide one.
 	UserNamespaceAlways UserNamespaceMode = "Always"

@@ -59,7 +59,7 @@ type SandboxSearchSpec struct {
 	// continue is status.continue of the previous page.
 	// +optional
 	Continue string `json:"continue,omitempty"`
-	// declared asks for status.declared instead of status.items.
+	// declared asks for status.declared and status.volumes instead of status.items.
 	// +optional
 	Declared bool `json:"declared,omitempty"`
 }
@@ -81,6 +81,10 @@ type SandboxSearchStatus struct {
 	// +optional
 	// +listType=atomic
 	Declared []DeclaredSandbox `json:"declared,omitempty"`
+	// volumes are the names of the data volumes that the classes of the declared sandboxes have, in alphabetical order.
+	// +optional
+	// +listType=atomic
+	Volumes []string `json:"volumes,omitempty"`
 }
 
 // DeclaredSandbox is a sandbox that a ToolRegistry offers, with the size of its class.
@@ -177,6 +181,10 @@ type SandboxInfo struct {
 	// disk is the sandbox's ephemeral storage limit, if it has one.
 	// +optional
 	Disk *resource.Quantity `json:"disk,omitempty"`
+	// volumes are the data volumes that the sandbox mounts.
+	// +optional
+	// +listType=atomic
+	Volumes []VolumeMount `json:"volumes,omitempty"`
 }
 
 // +k8s:validation-gen=false

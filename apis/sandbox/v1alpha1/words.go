@@ -28,6 +28,14 @@ const (
 	FullRootAllowed = "allowed"
 )
 
+// Sandboxes mount a PersistentVolumeClaim as a data volume only if it has LabelMount with a MountAccess as the value, and
+// an administrator has given its namespace LabelVolumes with the value VolumesAllowed.
+const (
+	LabelMount     = "sandbox.omnia/mount"
+	LabelVolumes   = "sandbox.omnia/volumes"
+	VolumesAllowed = "allowed"
+)
+
 // An annotation for objects that Helm or Flux waits for.
 const (
 	// AnnotationReadyAtRest is set to true to make an AgentSession Ready while it is suspended and after it has succeeded,
@@ -169,14 +177,16 @@ const (
 	ReasonRestoring             = "Restoring"            // the claim's snapshot is being restored, or waits for the store.
 	ReasonSuspended             = "Suspended"            // the sandbox is suspended, and has no pod until it is acquired again.
 	ReasonWaitingForGroup       = "WaitingForGroup"      // another member is missing, or cannot be reached yet.
+	ReasonWaitingForVolume      = "WaitingForVolume"     // a data volume is not bound, is in use elsewhere, or cannot be mounted.
+	ReasonWaitingForGPU         = "WaitingForGPU"        // no node has enough free GPUs.
 	ReasonCeilingReached        = "CeilingReached"       // Queued: the runtime has reached its maxConcurrent.
 	ReasonSessionLimit          = "SessionLimitReached"  // Queued: the session has reached maxPerSession.
 	ReasonInstanceLimit         = "InstanceLimitReached" // Queued: the session has reached the sandbox's maxInstances.
 )
 
 // Reasons of a SandboxPool's Ready condition. The reason can also be AgentRuntimeNotFound, SandboxesDisabled, ClassNotFound,
-// CeilingReached, InvalidConfiguration, WaitingForStorage, NoWorkspaceStorage, FullRootNotAllowed, or any reason for
-// which Connections are refused.
+// CeilingReached, InvalidConfiguration, WaitingForStorage, NoWorkspaceStorage, FullRootNotAllowed, VolumeNotAllowed, or
+// any reason for which Connections are refused.
 const (
 	ReasonPoolFull       = "PoolFull"       // True: the pool has the desired number of free Sandboxes.
 	ReasonFilling        = "Filling"        // Sandboxes are being created, or their pods are not ready.
@@ -197,9 +207,14 @@ const (
 	ReasonInvalidImageName     = "InvalidImageName"     // the class's image is not an image reference.
 	ReasonErrImageNeverPull    = "ErrImageNeverPull"    // the image is not on the node and may not be pulled.
 	ReasonImageNotFound        = "ImageNotFound"        // settings.image or its registry is not found, or access to it is denied.
-	ReasonSettingNotPermitted  = "SettingNotPermitted"  // the class does not allow the claim's image, size or group.
+	ReasonSettingNotPermitted  = "SettingNotPermitted"  // the class does not allow the claim's image, size, GPUs, volumes or group.
 	// the class has fullRoot, and the namespace does not allow that. A claim that already has a Sandbox stays Pending.
 	ReasonFullRootNotAllowed = "FullRootNotAllowed"
+	// a data volume's PersistentVolumeClaim is missing, or it or its namespace lacks the label. A claim that already has
+	// a Sandbox stays Pending.
+	ReasonVolumeNotAllowed = "VolumeNotAllowed"
+	// a data volume is not writable, has a link in its path, or is of a kind that the pod's nodes cannot mount.
+	ReasonVolumeUnusable = "VolumeUnusable"
 	// the mount is writable, and its project requires approval. A claim that already has a Sandbox stays Pending.
 	ReasonProjectProtected      = "ProjectProtected"
 	ReasonSnapshotNotRestorable = "SnapshotNotRestorable" // the class or its image does not match the claim's snapshot.
@@ -477,10 +492,12 @@ const (
 	StatusReasonHostsNotPermitted metav1.StatusReason = "HostsNotPermitted"
 	// 409: a new list of hosts is not known to be in force, so the sandbox may still reach the earlier hosts.
 	StatusReasonHostsNotConfirmed metav1.StatusReason = "HostsNotConfirmed"
-	// 403: the class's allowedSettings do not cover the image, the size or a group, or a group cannot do this.
+	// 403: the class does not allow the image, the size, the GPUs, a volume or a group, or a group cannot do this.
 	StatusReasonSettingNotPermitted metav1.StatusReason = "SettingNotPermitted"
 	// 403: the class has fullRoot, and the namespace lacks the label for it or enforces the restricted standard.
 	StatusReasonFullRootNotAllowed metav1.StatusReason = "FullRootNotAllowed"
+	// 403: a data volume's PersistentVolumeClaim is missing, or it or its namespace lacks the label.
+	StatusReasonVolumeNotAllowed metav1.StatusReason = "VolumeNotAllowed"
 	// 422: settings.image or its registry is not found, or access to it is denied; the message quotes the registry.
 	StatusReasonImageNotFound metav1.StatusReason = "ImageNotFound"
 )

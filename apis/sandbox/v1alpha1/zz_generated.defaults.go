@@ -68,6 +68,10 @@ func SetObjectDefaults_AgentSession(in *AgentSession) {
 				SetDefaults_ScratchVolume(a)
 			}
 		}
+		for i := range in.Status.Run.Class.Volumes {
+			a := &in.Status.Run.Class.Volumes[i]
+			SetDefaults_DataVolume(a)
+		}
 		for i := range in.Status.Run.Class.Mounts {
 			a := &in.Status.Run.Class.Mounts[i]
 			SetDefaults_ClassMount(a)
@@ -89,6 +93,10 @@ func SetObjectDefaults_ClusterSandboxClass(in *ClusterSandboxClass) {
 			a := &in.Spec.SandboxClassSpec.Filesystem.Scratch[i]
 			SetDefaults_ScratchVolume(a)
 		}
+	}
+	for i := range in.Spec.SandboxClassSpec.Volumes {
+		a := &in.Spec.SandboxClassSpec.Volumes[i]
+		SetDefaults_DataVolume(a)
 	}
 	for i := range in.Spec.SandboxClassSpec.Mounts {
 		a := &in.Spec.SandboxClassSpec.Mounts[i]
@@ -123,6 +131,10 @@ func SetObjectDefaults_Sandbox(in *Sandbox) {
 			SetDefaults_ScratchVolume(a)
 		}
 	}
+	for i := range in.Spec.Class.Volumes {
+		a := &in.Spec.Class.Volumes[i]
+		SetDefaults_DataVolume(a)
+	}
 	for i := range in.Spec.Class.Mounts {
 		a := &in.Spec.Class.Mounts[i]
 		SetDefaults_ClassMount(a)
@@ -156,6 +168,10 @@ func SetObjectDefaults_SandboxClass(in *SandboxClass) {
 			a := &in.Spec.Filesystem.Scratch[i]
 			SetDefaults_ScratchVolume(a)
 		}
+	}
+	for i := range in.Spec.Volumes {
+		a := &in.Spec.Volumes[i]
+		SetDefaults_DataVolume(a)
 	}
 	for i := range in.Spec.Mounts {
 		a := &in.Spec.Mounts[i]

@@ -189,6 +189,11 @@ func (in ClassEnrolment) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ClassGPUs) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.ClassGPUs"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in ClassMount) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.ClassMount"
 }
@@ -276,6 +281,11 @@ func (in ConnectionStatus) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Credential) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.Credential"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in DataVolume) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.DataVolume"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
@@ -961,6 +971,11 @@ func (in VersionReference) OpenAPIModelName() string {
 // OpenAPIModelName returns the OpenAPI model name for this type.
 func (in View) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.View"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
+func (in VolumeMount) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.VolumeMount"
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.

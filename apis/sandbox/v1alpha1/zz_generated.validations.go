@@ -1256,6 +1256,75 @@ func Validate_ClassEnrolment(
 	return errs
 }
 
+// Validate_ClassGPUs validates an instance of ClassGPUs according
+// to declarative validation rules in the API schema.
+func Validate_ClassGPUs(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *ClassGPUs) (errs field.ErrorList) {
+
+	// field ClassGPUs.Resource has no validation
+
+	{ // field ClassGPUs.Max
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *int32,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			if e := validate.Maximum(ctx, op, fldPath, obj, oldObj, 64); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			if e := validate.Minimum(ctx, op, fldPath, obj, oldObj, 1); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *ClassGPUs) *int32 {
+				return &oldObj.Max
+			})
+		errs = append(errs, fn(fldPath.Child("max"), &obj.Max, oldVal, oldObj != nil)...)
+	}
+
+	{ // field ClassGPUs.RuntimeClassName
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.OptionalValue(ctx, op, fldPath, obj, oldObj).MarkShortCircuit(); len(e) != 0 {
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			if e := validate.LongName(ctx, op, fldPath, obj, oldObj); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *ClassGPUs) *string {
+				return &oldObj.RuntimeClassName
+			})
+		errs = append(errs, fn(fldPath.Child("runtimeClassName"), &obj.RuntimeClassName, oldVal, oldObj != nil)...)
+	}
+
+	return errs
+}
+
 var symbolsForClassKind = sets.New(ClusterSandboxClassKind, SandboxClassKind)
 
 // Validate_ClassKind validates an instance of ClassKind according
@@ -2207,6 +2276,144 @@ func Validate_CredentialType(
 		errs = append(errs, e...)
 	}
 
+	return errs
+}
+
+// Validate_DataVolume validates an instance of DataVolume according
+// to declarative validation rules in the API schema.
+func Validate_DataVolume(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *DataVolume) (errs field.ErrorList) {
+
+	{ // field DataVolume.Name
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			if e := validate.ShortName(ctx, op, fldPath, obj, oldObj); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			if e := validate.MaxLength(ctx, op, fldPath, obj, oldObj, 58); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *DataVolume) *string {
+				return &oldObj.Name
+			})
+		errs = append(errs, fn(fldPath.Child("name"), &obj.Name, oldVal, oldObj != nil)...)
+	}
+
+	{ // field DataVolume.PersistentVolumeClaim
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.OptionalValue(ctx, op, fldPath, obj, oldObj).MarkShortCircuit(); len(e) != 0 {
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			if e := validate.LongName(ctx, op, fldPath, obj, oldObj); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *DataVolume) *string {
+				return &oldObj.PersistentVolumeClaim
+			})
+		errs = append(errs, fn(fldPath.Child("persistentVolumeClaim"), &obj.PersistentVolumeClaim, oldVal, oldObj != nil)...)
+	}
+
+	{ // field DataVolume.Image
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			if e := validate.MaxLength(ctx, op, fldPath, obj, oldObj, 1024); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *DataVolume) *string {
+				return &oldObj.Image
+			})
+		errs = append(errs, fn(fldPath.Child("image"), &obj.Image, oldVal, oldObj != nil)...)
+	}
+
+	{ // field DataVolume.MountPath
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			if e := validate.MaxLength(ctx, op, fldPath, obj, oldObj, 1024); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *DataVolume) *string {
+				return &oldObj.MountPath
+			})
+		errs = append(errs, fn(fldPath.Child("mountPath"), &obj.MountPath, oldVal, oldObj != nil)...)
+	}
+
+	{ // field DataVolume.Access
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *MountAccess,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_MountAccess(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *DataVolume) *MountAccess {
+				return &oldObj.Access
+			})
+		errs = append(errs, fn(fldPath.Child("access"), &obj.Access, oldVal, oldObj != nil)...)
+	}
+
+	// field DataVolume.Optional has no validation
 	return errs
 }
 
@@ -3641,6 +3848,75 @@ func Validate_SandboxClassSpec(
 		errs = append(errs, fn(fldPath.Child("filesystem"), obj.Filesystem, oldVal, oldObj != nil)...)
 	}
 
+	{ // field SandboxClassSpec.Volumes
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []DataVolume,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.MaxItems(ctx, op, fldPath, obj, oldObj, 16).MarkShortCircuit(); len(e) != 0 {
+				errs = append(errs, e...)
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			// lists with map semantics require unique keys
+			if e := validate.ValSliceUnique(ctx, op, fldPath, obj, oldObj,
+				func(a *DataVolume, b *DataVolume) bool { return a.Name == b.Name }); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			// iterate the list and call the type's validation function
+			if e := validate.EachValSliceVal(ctx, op, fldPath, obj, oldObj,
+				func(a *DataVolume, b *DataVolume) bool { return a.Name == b.Name }, validate.DirectEqual, Validate_DataVolume); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SandboxClassSpec) []DataVolume {
+				return oldObj.Volumes
+			})
+		errs = append(errs, fn(fldPath.Child("volumes"), obj.Volumes, oldVal, oldObj != nil)...)
+	}
+
+	{ // field SandboxClassSpec.GPUs
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *ClassGPUs,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.OptionalPointer(ctx, op, fldPath, obj, oldObj).MarkShortCircuit(); len(e) != 0 {
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_ClassGPUs(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SandboxClassSpec) *ClassGPUs {
+				return oldObj.GPUs
+			})
+		errs = append(errs, fn(fldPath.Child("gpus"), obj.GPUs, oldVal, oldObj != nil)...)
+	}
+
 	// field SandboxClassSpec.SuspendIdle has no validation
 	// field SandboxClassSpec.Resources has no validation
 	// field SandboxClassSpec.Trusted has no validation
@@ -4297,6 +4573,56 @@ func Validate_SandboxPoolStatus(
 		errs = append(errs, fn(fldPath.Child("observedGeneration"), &obj.ObservedGeneration, oldVal, oldObj != nil)...)
 	}
 
+	return errs
+}
+
+// Validate_SandboxSettings validates an instance of SandboxSettings according
+// to declarative validation rules in the API schema.
+func Validate_SandboxSettings(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *SandboxSettings) (errs field.ErrorList) {
+
+	// field SandboxSettings.Variables has no validation
+	// field SandboxSettings.Metadata has no validation
+	// field SandboxSettings.SuspendAtEnd has no validation
+	// field SandboxSettings.AutoResume has no validation
+	// field SandboxSettings.RequireNoEgress has no validation
+	// field SandboxSettings.PrivatePreviews has no validation
+	// field SandboxSettings.Image has no validation
+	// field SandboxSettings.CPU has no validation
+	// field SandboxSettings.Memory has no validation
+	// field SandboxSettings.Disk has no validation
+	// field SandboxSettings.NoNetwork has no validation
+	// field SandboxSettings.Snapshot has no validation
+	// field SandboxSettings.SharedMemory has no validation
+	// field SandboxSettings.Hosts has no validation
+	// field SandboxSettings.Group has no validation
+
+	{ // field SandboxSettings.Volumes
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj []VolumeMount,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if equality.Semantic.DeepEqual(obj, oldObj) {
+					return nil
+				}
+			}
+			// iterate the list and call the type's validation function
+			if e := validate.EachValSliceVal(ctx, op, fldPath, obj, oldObj, nil, nil, Validate_VolumeMount); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SandboxSettings) []VolumeMount {
+				return oldObj.Volumes
+			})
+		errs = append(errs, fn(fldPath.Child("volumes"), obj.Volumes, oldVal, oldObj != nil)...)
+	}
+
+	// field SandboxSettings.GPUs has no validation
 	return errs
 }
 
@@ -5167,6 +5493,40 @@ func Validate_UserNamespaceMode(
 
 	if e := validate.Enum(ctx, op, fldPath, obj, oldObj, symbolsForUserNamespaceMode, nil); len(e) != 0 {
 		errs = append(errs, e...)
+	}
+
+	return errs
+}
+
+// Validate_VolumeMount validates an instance of VolumeMount according
+// to declarative validation rules in the API schema.
+func Validate_VolumeMount(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *VolumeMount) (errs field.ErrorList) {
+
+	// field VolumeMount.Name has no validation
+	// field VolumeMount.MountPath has no validation
+
+	{ // field VolumeMount.Access
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *MountAccess,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_MountAccess(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *VolumeMount) *MountAccess {
+				return &oldObj.Access
+			})
+		errs = append(errs, fn(fldPath.Child("access"), &obj.Access, oldVal, oldObj != nil)...)
 	}
 
 	return errs

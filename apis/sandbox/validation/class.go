@@ -91,6 +91,8 @@ func validateClassSpec(spec *sandbox.SandboxClassSpec, at *field.Path) field.Err
 	errs = append(errs, validatePorts(spec.Ports, at.Child("ports"))...)
 	errs = append(errs, validateReadiness(spec, at.Child("readiness"))...)
 	errs = append(errs, validateFilesystem(spec.Filesystem, at.Child("filesystem"))...)
+	errs = append(errs, validateDataVolumes(spec, at.Child("volumes"))...)
+	errs = append(errs, validateClassGPUs(spec, at)...)
 	errs = append(errs, validateResources(spec, at.Child("resources"))...)
 	errs = append(errs, validatePlacement(spec, at)...)
 	errs = append(errs, validatePodMetadata(spec, at)...)

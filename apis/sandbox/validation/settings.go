@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/api/resource"
+	apivalidation "k8s.io/apimachinery/pkg/api/validation"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
@@ -47,6 +48,8 @@ func validateSettings(settings *sandbox.SandboxSettings, at *field.Path) field.E
 		validateSize(settings.SharedMemory, at.Child("sharedMemory")),
 		validateSnapshotName(settings.Snapshot, at.Child("snapshot")),
 		validateHostList(settings.Hosts, at.Child("hosts")),
+		validateVolumeMounts(settings.Volumes, at.Child("volumes")),
+		apivalidation.ValidateNonnegativeField(int64(settings.GPUs), at.Child("gpus")),
 	)
 	switch {
 	case len(settings.Image) > maxImageLength:

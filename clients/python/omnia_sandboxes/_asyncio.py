@@ -106,9 +106,11 @@ class AsyncSandbox:
         snapshot: str | Snapshot | None = None,
         shared_memory: float | str | None = None,
         hosts: Collection[str] | None = None,
+        volumes: Collection[str] | None = None,
+        gpus: int = 0,
     ) -> Self:
         """Gets the session's sandbox, or a new one, and waits up to timeout seconds for it. See Sandbox.create."""
-        chosen = _settings.chosen(image, cpu, memory, disk, network, shared_memory, hosts)
+        chosen = _settings.chosen(image, cpu, memory, disk, network, shared_memory, hosts, volumes, gpus)
         if snapshot is not None:
             chosen["snapshot"] = _snapshots.reference(snapshot)
         if not isinstance(fail_on_loss, bool):

@@ -64,7 +64,7 @@ _REASONS = {
     Ended: ("SandboxEnded", "SandboxFailed"),
     Forbidden: (
         "Forbidden", "Unauthorized", "DelegationRefused", "MountNotGranted", "MountNotPermitted", "SandboxesDisabled",
-        "SettingNotPermitted", "FullRootNotAllowed", "ProjectProtected", "HostsNotPermitted",
+        "SettingNotPermitted", "FullRootNotAllowed", "ProjectProtected", "HostsNotPermitted", "VolumeNotAllowed",
     ),
     ImageNotFound: ("ImageNotFound",),
     SnapshotNotFound: ("SnapshotNotFound",),

@@ -27,6 +27,8 @@ OPTIONS = (
     "shared_memory",
     "network",
     "hosts",
+    "volumes",
+    "gpus",
     "envs",
     "metadata",
     "sandbox",
@@ -144,6 +146,8 @@ def _chosen(options: Options) -> dict[str, object]:
         get("network", True),
         get("shared_memory"),
         get("hosts"),
+        get("volumes"),
+        get("gpus", 0),
     )
     if get("snapshot") is not None:
         chosen["snapshot"] = _snapshots.reference(options["snapshot"])

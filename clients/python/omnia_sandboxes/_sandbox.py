@@ -54,6 +54,7 @@ class Sandbox:
         memory: float | str | None = None, disk: float | str | None = None, network: bool = True,
         fail_on_loss: bool = False, on_progress: OnText | None = None, snapshot: str | Snapshot | None = None,
         shared_memory: float | str | None = None, hosts: Collection[str] | None = None,
+        volumes: Collection[str] | None = None, gpus: int = 0,
     ) -> Sandbox:
         """Gets the session's sandbox, or a new one, and waits up to timeout seconds for it. The default session is a random one.
 
@@ -67,6 +68,7 @@ class Sandbox:
         snapshot is a Snapshot, or the name or ID of one, whose files and image the sandbox starts with.
         shared_memory is the size of /dev/shm, given like memory. It needs a class with full root.
         hosts limits the sandbox to some of the hosts of its Connections from the start, as set_hosts does later.
+        volumes chooses among the class's volumes, each as NAME[:PATH][:ro]. gpus is a number of GPUs.
         """
         return cls._of(wait(AsyncSandbox.create(
             runtime, session, sandbox, namespace, timeout=timeout, instance=instance, port=port, path=path,
@@ -74,7 +76,7 @@ class Sandbox:
             delegation=delegation, envs=envs, metadata=metadata, keep_for=keep_for, end_after=end_after,
             suspend_at_end=suspend_at_end, client=client, image=image, cpu=cpu, memory=memory, disk=disk,
             network=network, fail_on_loss=fail_on_loss, on_progress=on_progress, snapshot=snapshot,
-            shared_memory=shared_memory, hosts=hosts,
+            shared_memory=shared_memory, hosts=hosts, volumes=volumes, gpus=gpus,
         )))
 
     @classmethod

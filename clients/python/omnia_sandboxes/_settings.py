@@ -1,4 +1,4 @@
-"""The image, the size and the network that a caller chooses for one sandbox."""
+"""The image, size, volumes and network that a caller chooses for one sandbox."""
 
 from __future__ import annotations
 
@@ -13,6 +13,9 @@ from ._errors import wrong_option
 MIB = 1 << 20
 # In a list of hosts, this allows all that the Connections do.
 ALL_HOSTS = "*"
+MAX_GPUS = 64
+VOLUME = re.compile(r"([a-z0-9-]+)(?::(/[^:]*))?(?::(ro|rw))?")
+ACCESSES = {"ro": "ReadOnly", "rw": "ReadWrite"}
 QUANTITY = re.compile(r"(\d{1,20}(?:\.\d{0,20})?|\.\d{1,20})(?:([eE][-+]?\d{1,2})|([KMGTPE]i|[numkMGTPE])?)", re.ASCII)
 FACTORS = {
     **{unit: Fraction(1000) ** power for power, unit in enumerate(["n", "u", "m", "", *"kMGTPE"], -3)},
@@ -41,6 +44,8 @@ def chosen(
     network: bool,
     shared_memory: float | str | None = None,
     hosts: Collection[str] | None = None,
+    volumes: Collection[str] | None = None,
+    gpus: int = 0,
 ) -> dict[str, object]:
     """Checks the options, and returns those that were given as the API's settings."""
     settings: dict[str, object] = {}
@@ -62,7 +67,29 @@ def chosen(
         settings["noNetwork"] = True
     if hosts is not None:
         settings["hosts"] = host_list(hosts)
+    if volumes is not None and (mounts := _volume_mounts(volumes)):
+        settings["volumes"] = mounts
+    if type(gpus) is not int or not 0 <= gpus <= MAX_GPUS:
+        raise wrong_option("gpus", gpus, f"a whole number from 0 to {MAX_GPUS}")
+    if gpus:
+        settings["gpus"] = gpus
     return settings
+
+
+def _volume_mounts(volumes: Collection[str]) -> list[dict[str, str]]:
+    """A mapping has the rest of the entry as each name's value."""
+    remedy = 'a list of NAME[:PATH][:ro], such as ["models", "cache:/var/cache/app:ro"]'
+    if not isinstance(volumes, Collection) or isinstance(volumes, (str, bytes)):
+        raise wrong_option("volumes", volumes, remedy)
+    entries = [f"{name}:{rest}" for name, rest in volumes.items()] if isinstance(volumes, Mapping) else volumes
+    mounts = []
+    for entry in entries:
+        match = VOLUME.fullmatch(entry) if isinstance(entry, str) else None
+        if not match:
+            raise wrong_option("volumes", volumes, remedy)
+        fields = {"name": match[1], "mountPath": match[2], "access": ACCESSES.get(match[3])}
+        mounts.append({key: value for key, value in fields.items() if value})
+    return sorted(mounts, key=lambda mount: mount["name"])  # The server compares the lists of two calls in order.
 
 
 def host_list(hosts: Collection[str]) -> dict[str, list[str]]:

@@ -578,6 +578,20 @@ var schemaYAML = typed.YAMLObject(`types:
           elementType:
             scalar: string
           elementRelationship: atomic
+- name: omnia.sandbox.v1alpha1.ClassGPUs
+  map:
+    fields:
+    - name: max
+      type:
+        scalar: numeric
+      default: 0
+    - name: resource
+      type:
+        scalar: string
+      default: ""
+    - name: runtimeClassName
+      type:
+        scalar: string
 - name: omnia.sandbox.v1alpha1.ClassMount
   map:
     fields:
@@ -696,6 +710,9 @@ var schemaYAML = typed.YAMLObject(`types:
     - name: gatewayOnly
       type:
         scalar: boolean
+    - name: gpus
+      type:
+        namedType: omnia.sandbox.v1alpha1.ClassGPUs
     - name: hostname
       type:
         scalar: string
@@ -795,6 +812,14 @@ var schemaYAML = typed.YAMLObject(`types:
     - name: view
       type:
         namedType: omnia.sandbox.v1alpha1.View
+    - name: volumes
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.DataVolume
+          elementRelationship: associative
+          keys:
+          - name
     - name: workingDir
       type:
         scalar: string
@@ -980,6 +1005,29 @@ var schemaYAML = typed.YAMLObject(`types:
         scalar: string
       default: ""
     - name: username
+      type:
+        scalar: string
+- name: omnia.sandbox.v1alpha1.DataVolume
+  map:
+    fields:
+    - name: access
+      type:
+        scalar: string
+    - name: image
+      type:
+        scalar: string
+    - name: mountPath
+      type:
+        scalar: string
+      default: ""
+    - name: name
+      type:
+        scalar: string
+      default: ""
+    - name: optional
+      type:
+        scalar: boolean
+    - name: persistentVolumeClaim
       type:
         scalar: string
 - name: omnia.sandbox.v1alpha1.Disruption
@@ -1885,6 +1933,9 @@ var schemaYAML = typed.YAMLObject(`types:
     - name: gatewayOnly
       type:
         scalar: boolean
+    - name: gpus
+      type:
+        namedType: omnia.sandbox.v1alpha1.ClassGPUs
     - name: hostname
       type:
         scalar: string
@@ -1981,6 +2032,14 @@ var schemaYAML = typed.YAMLObject(`types:
     - name: view
       type:
         namedType: omnia.sandbox.v1alpha1.View
+    - name: volumes
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.DataVolume
+          elementRelationship: associative
+          keys:
+          - name
     - name: workingDir
       type:
         scalar: string
@@ -2237,6 +2296,9 @@ var schemaYAML = typed.YAMLObject(`types:
     - name: disk
       type:
         namedType: io.k8s.apimachinery.pkg.api.resource.Quantity
+    - name: gpus
+      type:
+        scalar: numeric
     - name: group
       type:
         namedType: omnia.sandbox.v1alpha1.SandboxGroup
@@ -2277,6 +2339,12 @@ var schemaYAML = typed.YAMLObject(`types:
         map:
           elementType:
             scalar: string
+    - name: volumes
+      type:
+        list:
+          elementType:
+            namedType: omnia.sandbox.v1alpha1.VolumeMount
+          elementRelationship: atomic
 - name: omnia.sandbox.v1alpha1.SandboxSnapshot
   map:
     fields:
@@ -2996,6 +3064,19 @@ var schemaYAML = typed.YAMLObject(`types:
   map:
     fields:
     - name: port
+      type:
+        scalar: string
+      default: ""
+- name: omnia.sandbox.v1alpha1.VolumeMount
+  map:
+    fields:
+    - name: access
+      type:
+        scalar: string
+    - name: mountPath
+      type:
+        scalar: string
+    - name: name
       type:
         scalar: string
       default: ""

@@ -47,6 +47,8 @@ spec:
       expression: dyn(object).metadata.?labels[?'kubernetes.io/service-name'].orValue('')
     - name: volume
       expression: "'workspace-' + request.namespace + '-content'"
+    - name: hasWorkspace
+      expression: variables.spec.?volumes.orValue([]).exists(v, v.?persistentVolumeClaim.claimName.orValue('') == variables.volume)
     - name: secret
       expression: request.resource.resource == 'secrets'
     - name: agent # not by its label, which others can remove
@@ -73,7 +75,11 @@ spec:
         variables.written == 'pods'
         && (request.operation != 'CREATE' || namespaceObject.metadata.?labels[?'sandbox.omnia/full-root'].orValue('') == 'allowed')
         && (!variables.spec.?hostUsers.orValue(true) || variables.spec.?runtimeClassName.orValue('') in variables.fullRootRuntimeClasses)
-        && variables.spec.?volumes.orValue([]).all(v, !has(v.persistentVolumeClaim))
+        && !variables.hasWorkspace
+    - name: mayHaveDataVolumes # as with full root, a pod that runs already does not need the label
+      expression: >-
+        variables.written == 'pods' && !variables.agent
+        && (request.operation != 'CREATE' || namespaceObject.metadata.?labels[?'sandbox.omnia/volumes'].orValue('') == 'allowed')
   validations:
     - expression: >-
         !variables.secret || request.namespace != 'sandbox-system'
@@ -140,8 +146,7 @@ spec:
     # On a mapped volume, root would write files that belong to the node's root.
     - expression: >-
         !variables.runs || variables.spec.?securityContext.runAsNonRoot.orValue(false) || variables.mayHaveFullRoot
-        || variables.written == 'pods' && !variables.spec.?hostUsers.orValue(true)
-        && variables.spec.?volumes.orValue([]).all(v, !has(v.persistentVolumeClaim))
+        || variables.written == 'pods' && !variables.spec.?hostUsers.orValue(true) && !variables.hasWorkspace
       message: a sandbox's pod may have no privileges, and may run as root only in a user namespace of its own and without the workspace volume
       reason: Forbidden
     - expression: >-
@@ -172,10 +177,12 @@ spec:
         && variables.spec.?volumes.orValue([]).all(v, variables.written == 'deployments' || variables.agent && has(v.projected)
           || variables.signsIn && v.name == 'identity' && has(v.projected)
             && v.projected.sources.all(s, has(s.downwardAPI) || s.?serviceAccountToken.audience.orValue('') == 'omnia-sandboxes')
-          || has(v.emptyDir) || has(v.image) || has(v.downwardAPI) || v.?persistentVolumeClaim.claimName.orValue('') == variables.volume)
+          || has(v.emptyDir) || has(v.image) || has(v.downwardAPI) || v.?persistentVolumeClaim.claimName.orValue('') == variables.volume
+          || has(v.persistentVolumeClaim) && variables.mayHaveDataVolumes)
         && variables.containers.all(c, !has(c.envFrom) && c.?env.orValue([]).all(e, variables.agent || !has(e.valueFrom) || has(e.valueFrom.fieldRef)))
       message: >-
         a sandbox's pod may have no token, Secret or ConfigMap, and only emptyDir volumes, images and its own metadata beside its namespace's workspace volume;
+        other PersistentVolumeClaims need a namespace with the label sandbox.omnia/volumes=allowed;
         its init container may have a token that the Kubernetes API refuses
       reason: Forbidden
     - expression: >-

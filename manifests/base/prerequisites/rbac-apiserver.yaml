@@ -45,6 +45,10 @@ rules:
   - apiGroups: [""]
     resources: [namespaces]
     verbs: [get, list, watch]
+  # An acquire checks the labels of a class's data volumes.
+  - apiGroups: [""]
+    resources: [persistentvolumeclaims]
+    verbs: [get, list, watch]
   # A preview link or an open connection of a ServiceAccount ends when that is deleted.
   - apiGroups: [""]
     resources: [serviceaccounts]

@@ -160,13 +160,20 @@ func trimDeployment(d *appsv1.Deployment) {
 	}
 }
 
-// trimVolume keeps whether a workspace volume is bound and shared, and of all others only the name.
+// trimVolume keeps whether a workspace volume or a data volume is bound and shared, and of all others only the name.
 func trimVolume(volume *corev1.PersistentVolumeClaim) {
 	spec := volume.Spec
+	access := volume.Labels[v1alpha1.LabelMount]
 	volume.Labels, volume.OwnerReferences = nil, nil
 	*volume = corev1.PersistentVolumeClaim{ObjectMeta: trimMeta(&volume.ObjectMeta)}
-	if volume.Name == lifecycle.VolumeName(volume.Namespace) {
-		volume.Spec = corev1.PersistentVolumeClaimSpec{AccessModes: spec.AccessModes, StorageClassName: spec.StorageClassName, VolumeName: spec.VolumeName}
+	if access != "" {
+		volume.Labels = map[string]string{v1alpha1.LabelMount: access}
+	}
+	if access != "" || volume.Name == lifecycle.VolumeName(volume.Namespace) {
+		volume.Spec = corev1.PersistentVolumeClaimSpec{
+			AccessModes: spec.AccessModes, StorageClassName: spec.StorageClassName, VolumeName: spec.VolumeName,
+			VolumeMode: spec.VolumeMode,
+		}
 	}
 }
 

@@ -29,7 +29,8 @@ const (
 
 // needsAction are the reasons of a Pending claim that a person may have to resolve.
 var needsAction = sets.New(v1alpha1.ReasonNameTaken, v1alpha1.ReasonEgressNotIsolated, v1alpha1.ReasonUnschedulable, v1alpha1.ReasonImagePullBackOff,
-	v1alpha1.ReasonCrashLoopBackOff, v1alpha1.ReasonPodRefused, v1alpha1.ReasonWaitingForStorage, v1alpha1.ReasonResumeFailed)
+	v1alpha1.ReasonCrashLoopBackOff, v1alpha1.ReasonPodRefused, v1alpha1.ReasonWaitingForStorage, v1alpha1.ReasonResumeFailed,
+	v1alpha1.ReasonWaitingForVolume, v1alpha1.ReasonVolumeNotAllowed)
 
 // Write writes the claim's status if it differs from before, which is the claim as it was read. It returns false if the claim has been changed
 // or deleted since then. The event of that change queues the claim again.

@@ -76,10 +76,28 @@ func (r *Reconciler) gatherForNewSandboxes(ctx context.Context, namespace string
 			return err
 		}
 	}
+	if places.VolumeClaims, err = volumes.ReadClaims(ctx, r.Clusters, r.Host, namespace, claimNames(places)); err != nil {
+		return err
+	}
 	if places.Classes.AnyHasWorkspace() {
 		places.Storage, err = volumes.Find(ctx, r.Clusters, namespace)
 	}
 	return err
+}
+
+// claimNames returns the PersistentVolumeClaims that a new Sandbox may get, or a free one has.
+func claimNames(places *lifecycle.Places) (names []string) {
+	for _, class := range places.Classes {
+		if class != nil {
+			names = append(names, lifecycle.VolumeClaimNames(class)...)
+		}
+	}
+	for _, s := range places.Sandboxes {
+		if lifecycle.IsFree(s) {
+			names = append(names, lifecycle.VolumeClaimNames(&s.Spec.Class)...)
+		}
+	}
+	return names
 }
 
 // nodeImagesTTL is how often a kubelet lists its images.

@@ -125,7 +125,8 @@ func (r *Reconciler) deleteFree(ctx context.Context, p *pass, s *v1alpha1.Sandbo
 var needsPerson = sets.New(v1alpha1.ReasonBackOff, v1alpha1.ReasonAgentRuntimeNotFound, v1alpha1.ReasonSandboxesDisabled, v1alpha1.ReasonUnknownSandbox,
 	v1alpha1.ReasonClassNotFound, v1alpha1.ReasonNotPoolable, v1alpha1.ReasonPoolExists, v1alpha1.ReasonPodRefused,
 	v1alpha1.ReasonWaitingForStorage, v1alpha1.ReasonNoWorkspaceStorage, v1alpha1.ReasonAgentNotFound, v1alpha1.ReasonTierNotFound,
-	v1alpha1.ReasonSovereigntyViolation, v1alpha1.ReasonTemplateNotBootstrapCapable, v1alpha1.ReasonAttestationFailed)
+	v1alpha1.ReasonSovereigntyViolation, v1alpha1.ReasonTemplateNotBootstrapCapable, v1alpha1.ReasonAttestationFailed,
+	v1alpha1.ReasonVolumeNotAllowed)
 
 // writePool writes the pool's status if it changed, and records an Event when the pool begins to need a person.
 func (r *Reconciler) writePool(ctx context.Context, p *pass, plan *lifecycle.PoolPlan) error {

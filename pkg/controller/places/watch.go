@@ -149,8 +149,9 @@ func (r *Reconciler) ofWorkspace(ctx context.Context, workspace *omniav1alpha1.W
 	return r.needingStorage(ctx, workspace.Spec.Namespace.Name)
 }
 
+// onVolume is called for both states of a claim that has changed, and so also when it has lost its label.
 func (r *Reconciler) onVolume(ctx context.Context, volume *corev1.PersistentVolumeClaim) []reconcile.Request {
-	if volume.Name != lifecycle.VolumeName(volume.Namespace) {
+	if volume.Name != lifecycle.VolumeName(volume.Namespace) && volume.Labels[v1alpha1.LabelMount] == "" {
 		return nil
 	}
 	return r.needingStorage(ctx, volume.Namespace)

@@ -1,4 +1,5 @@
-// Package volumes finds the workspace volume of a namespace, and creates it if pkg/lifecycle says so. It never changes or deletes one.
+// Package volumes reads the PersistentVolumeClaims of a namespace, and creates its workspace volume if pkg/lifecycle
+// says so. It never changes or deletes one.
 package volumes
 
 import (
@@ -8,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/klog/v2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -71,4 +73,30 @@ func Ensure(ctx context.Context, in setup.Clusters, namespace string) (lifecycle
 		return Create(ctx, in, storage.CreateFor), nil
 	}
 	return storage, err
+}
+
+// ReadClaims reads what decides whether these PersistentVolumeClaims may be data volumes. Without names, it reads
+// nothing.
+func ReadClaims(ctx context.Context, in setup.Clusters, from client.Reader, namespace string,
+	names []string) (lifecycle.VolumeClaims, error) {
+	claims := lifecycle.VolumeClaims{Namespace: namespace}
+	if len(names) == 0 {
+		return claims, nil
+	}
+	meta, err := in.ReadNamespace(ctx, namespace)
+	if err != nil {
+		return claims, err
+	}
+	claims.NamespaceLabels = meta.GetLabels()
+	claims.ByName = map[string]*corev1.PersistentVolumeClaim{}
+	for name := range sets.New(names...) {
+		claim := &corev1.PersistentVolumeClaim{}
+		switch err := from.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, claim); {
+		case err == nil:
+			claims.ByName[name] = claim
+		case !apierrors.IsNotFound(err):
+			return claims, fmt.Errorf("reading PersistentVolumeClaim %s/%s: %w", namespace, name, err)
+		}
+	}
+	return claims, nil
 }

@@ -65,7 +65,7 @@ type createRequest struct {
 	AutoResume          struct{ Enabled bool }
 	AllowInternetAccess *bool `json:"allow_internet_access"`
 	Network             network
-	VolumeMounts        []any
+	VolumeMounts        []volumeMount
 	MCP, IAM            map[string]any
 	// PausedRetentionSeconds is null if a paused sandbox is to be kept for ever.
 	PausedRetentionSeconds json.RawMessage
@@ -78,8 +78,6 @@ func (in createRequest) settings() (*v1alpha1.SandboxSettings, error) {
 	switch {
 	case in.CPUCount < 0 || in.MemoryMB < 0:
 		return nil, refuse(http.StatusBadRequest, "cpuCount and memoryMB must not be negative")
-	case len(in.VolumeMounts) > 0:
-		return nil, refuse(http.StatusBadRequest, "volumeMounts: %s", noVolumes)
 	case in.PausedRetentionSeconds != nil:
 		return nil, refuse(http.StatusBadRequest, "pausedRetentionSeconds: %s", noRetention)
 	case len(in.IAM) > 0:
@@ -89,6 +87,9 @@ func (in createRequest) settings() (*v1alpha1.SandboxSettings, error) {
 	}
 	settings := &v1alpha1.SandboxSettings{
 		Variables: in.EnvVars, Metadata: in.Metadata, SuspendAtEnd: in.AutoPause, AutoResume: in.AutoResume.Enabled,
+	}
+	for _, mount := range in.VolumeMounts {
+		settings.Volumes = append(settings.Volumes, v1alpha1.VolumeMount{Name: mount.Name, MountPath: mount.Path})
 	}
 	in.applyTo(settings)
 	return settings, in.Network.applyTo(settings, ptr.Deref(in.AllowInternetAccess, true))

@@ -76,7 +76,8 @@ type exchange struct {
 
 const (
 	noDetails = "this route for templates is not supported: list the templates, or a template's tags"
-	noVolumes = "volumes are not supported: use a class with a workspace or snapshots, whose files outlive a pause"
+	noVolumes = "volumes can only be listed, and mounted by name: add a PersistentVolumeClaim or an image to the " +
+		"class, as kubectl sandbox init --volume does, and reach its files through a sandbox"
 	noSecrets = "secrets are not supported: use a Connection, which adds a credential to requests " +
 		"without showing it to the sandbox, or envs"
 	noRetention = "a paused sandbox has no retention of its own: the server's --session-retention ends every suspension"
@@ -101,7 +102,7 @@ func Register(mux *http.ServeMux, config Config, wrap func(http.HandlerFunc) htt
 		"POST /sandboxes/{id}/timeout": exchange.setTimeout, "POST /sandboxes/{id}/pause": exchange.pause, "DELETE /sandboxes/{id}": exchange.kill,
 		"GET /sandboxes/{id}/metrics": exchange.metrics, "POST /sandboxes/{id}/fork": exchange.fork,
 		"POST /sandboxes/{id}/snapshots": exchange.createSnapshot, "GET /snapshots": exchange.listSnapshots,
-		"PUT /sandboxes/{id}/network": exchange.updateNetwork,
+		"PUT /sandboxes/{id}/network": exchange.updateNetwork, "GET /volumes": exchange.listVolumes,
 
 		"GET /templates":                            exchange.listTemplates,
 		"GET /v2/templates":                         exchange.listTemplates,

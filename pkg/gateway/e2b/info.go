@@ -55,14 +55,15 @@ func (x exchange) accessTo(status v1alpha1.SandboxAcquireStatus) access {
 
 type details struct {
 	identity
-	StartedAt  metav1.MicroTime  `json:"startedAt"`
-	EndAt      metav1.Time       `json:"endAt"`
-	CPUCount   int64             `json:"cpuCount"`
-	MemoryMB   int64             `json:"memoryMB"`
-	DiskSizeMB int64             `json:"diskSizeMB"`
-	State      string            `json:"state"`
-	Metadata   map[string]string `json:"metadata,omitempty"`
-	Lifecycle  struct {
+	StartedAt    metav1.MicroTime  `json:"startedAt"`
+	EndAt        metav1.Time       `json:"endAt"`
+	CPUCount     int64             `json:"cpuCount"`
+	MemoryMB     int64             `json:"memoryMB"`
+	DiskSizeMB   int64             `json:"diskSizeMB"`
+	State        string            `json:"state"`
+	Metadata     map[string]string `json:"metadata,omitempty"`
+	VolumeMounts []volumeMount     `json:"volumeMounts,omitempty"`
+	Lifecycle    struct {
 		OnTimeout  string `json:"onTimeout"`
 		AutoResume bool   `json:"autoResume"`
 	} `json:"lifecycle"`
@@ -75,6 +76,9 @@ func (x exchange) describe(info *v1alpha1.SandboxInfo) details {
 	out := details{
 		identity: x.identify(info), StartedAt: info.CreatedAt, EndAt: *cmp.Or(info.EndAt, &never), State: "running", Metadata: info.Metadata,
 		CPUCount: valueOf(info.CPU), MemoryMB: valueOf(info.Memory) >> 20, DiskSizeMB: valueOf(info.Disk) >> 20,
+	}
+	for _, mount := range info.Volumes {
+		out.VolumeMounts = append(out.VolumeMounts, volumeMount{Name: mount.Name, Path: mount.MountPath})
 	}
 	if info.State == v1alpha1.StateSuspended {
 		out.State = "paused"

@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"strings"
 
 	"github.com/klauspost/compress/zstd"
 	"golang.org/x/sys/unix"
@@ -18,6 +19,9 @@ var ErrIncomplete = errors.New("the archive has ended early")
 
 var errMount = errors.New("this sandbox has a mount there that the snapshot's source did not have: " +
 	"give the class the same volumes as then")
+
+var errHiddenLink = errors.New("it is a hard link to a file that a volume of this sandbox hides: " +
+	"mount the volume at another path")
 
 // ApplyOptions are the choices of Apply.
 type ApplyOptions struct {
@@ -154,8 +158,10 @@ func (a *applier) applyAt(names []string, header *tar.Header, content io.Reader)
 	switch {
 	case where == inOtherMount:
 		return errMount
-	case where == inIgnored, where == inVolume && a.options.KeepVolumes:
+	case where == inIgnored, where == inDataVolume, where == inVolume && a.options.KeepVolumes:
 		return nil
+	case header.Typeflag == tar.TypeLink && root.areas.areaOf(strings.Split(header.Linkname, "/")) == inDataVolume:
+		return errHiddenLink
 	case len(names) == 0 && header.Typeflag != tar.TypeDir:
 		return errors.New("the archive replaces the root directory")
 	case len(names) == 0:

@@ -41,8 +41,9 @@
 // Without full root, a mode binds the file's owner too. The package therefore gives the owner permission for as long as
 // it reads the file or directory, and then restores the mode.
 //
-// An archive leaves out sockets, unfinished uploads, /proc, /sys, /dev and /.omnia. It also leaves out the following,
-// which Take reports if they may have changes:
+// An archive leaves out sockets, unfinished uploads, /proc, /sys, /dev, /.omnia and data volumes. A restore skips the
+// entries at and below a data volume. An archive also leaves out the following, which Take reports if they may have
+// changes:
 //   - mounts, except those named by --snapshot-volume, those that containerd makes for a Dockerfile's VOLUME, and
 //     gVisor's own /tmp
 //   - /dev/shm, and the tool server's settings for sudo and apt

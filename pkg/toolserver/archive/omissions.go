@@ -50,6 +50,9 @@ func (l *layout) excluded(at *location) (found []*location) {
 	case "dev":
 		return []*location{at.child("shm")}
 	}
+	if l.begins == inDataVolume { // its files are not lost
+		return nil
+	}
 	if l.begins == inOtherMount || l.begins == inIgnored {
 		found = append(found, at)
 	}

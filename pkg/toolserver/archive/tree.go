@@ -17,6 +17,14 @@ type Tree struct {
 	root string
 	// volumes and ignored are paths below the root.
 	volumes, ignored [][]string
+	// dataVolumes are absolute paths.
+	dataVolumes []string
+}
+
+// AddDataVolume names a mount that no archive has, and that hides an archive's files as it hides the image's. Its path,
+// as seen from the root, must have no links.
+func (t *Tree) AddDataVolume(path string) {
+	t.dataVolumes = append(t.dataVolumes, filepath.Join(t.root, path))
 }
 
 // NewTree takes the paths of volumes, and of files and directories that no archive has, as seen from the root. A volume
@@ -83,6 +91,7 @@ const (
 	inVolume
 	inOtherMount
 	inIgnored
+	inDataVolume
 )
 
 // layout is a path at which an area begins, or which leads to one. For all other paths it is nil.
@@ -94,7 +103,7 @@ type layout struct {
 
 // readLayout is called for each use, because renaming a directory moves the mounts below it.
 func (t *Tree) readLayout() (*layout, error) {
-	table, err := os.ReadFile("/proc/self/mountinfo")
+	points, err := MountPoints()
 	if err != nil {
 		return nil, err
 	}
@@ -102,8 +111,13 @@ func (t *Tree) readLayout() (*layout, error) {
 	for _, names := range t.ignored {
 		root.add(names, inIgnored)
 	}
-	for _, path := range mountPoints(string(table)) {
-		if names, isBelow := t.namesOf(path); isBelow {
+	for _, path := range points {
+		names, isBelow := t.namesOf(path)
+		switch {
+		case !isBelow:
+		case slices.Contains(t.dataVolumes, path):
+			root.add(names, inDataVolume)
+		default:
 			root.add(names, inOtherMount)
 		}
 	}
@@ -122,6 +136,12 @@ var imageVolume = regexp.MustCompile(`/containers/[0-9a-f]{64}/volumes/[0-9a-f]{
 // gVisorTmp matches the line of the mount that gVisor adds if the image's /tmp is empty and has no volume. It is a part
 // of the image for the same reasons. Linux writes a mode without the leading zero.
 var gVisorTmp = regexp.MustCompile(` /tmp .* - tmpfs none \S*\bmode=01777\b`)
+
+// MountPoints returns the paths of this process's mounts, without those that are a part of the image.
+func MountPoints() ([]string, error) {
+	table, err := os.ReadFile("/proc/self/mountinfo")
+	return mountPoints(string(table)), err
+}
 
 // mountPoints parses the format of proc_pid_mountinfo(5), and leaves out the mounts that are a part of the image.
 func mountPoints(table string) (paths []string) {
@@ -169,7 +189,7 @@ func (l *layout) areaOf(names []string) area {
 	found := inImage
 	for _, name := range names {
 		l = l.child(name)
-		if l.isBoundary() {
+		if l.isBoundary() && found != inDataVolume { // which may have mounts of its own
 			found = l.begins
 		}
 	}

@@ -1,6 +1,7 @@
 package users
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -47,6 +48,24 @@ func (d Database) EnsureReversibly(name string, uid *uint32) (_ *User, undo func
 	return user, undo, err
 }
 
+// Expect returns the user that Ensure would, and changes nothing. A missing user gets the group with its own ID.
+func (d Database) Expect(name string, uid *uint32) *User {
+	name = cmp.Or(name, nameFor(d.read("passwd"), uid))
+	if user, err := d.Lookup(name); err == nil {
+		return user
+	}
+	id := d.newID(uid)
+	return &User{Name: name, UID: id, GID: id, Groups: []uint32{id}}
+}
+
+// newID returns the ID of a user who is to be added.
+func (d Database) newID(chosen *uint32) uint32 {
+	if chosen != nil {
+		return *chosen
+	}
+	return freeID(slices.Concat(d.read("passwd"), d.read("group")))
+}
+
 // checkpoint returns a function that restores what adding a user changes. A home folder that exists stays.
 func (d Database) checkpoint(name string) func() error {
 	home := filepath.Join(d.Root, "home", name)
@@ -89,17 +108,15 @@ func (d Database) add(name string, uid *uint32) error {
 	if !validName.MatchString(name) {
 		return errors.New("the name is not valid: use letters, digits, dots, hyphens and underscores")
 	}
-	if uid == nil {
-		uid = new(freeID(slices.Concat(d.read("passwd"), d.read("group"))))
-	}
+	id := d.newID(uid)
 	if err := os.MkdirAll(d.path(""), 0o755); err != nil {
 		return err
 	}
-	gid, err := d.ensureGroup(name, *uid)
+	gid, err := d.ensureGroup(name, id)
 	if err != nil {
 		return err
 	}
-	user := &User{Name: name, UID: *uid, GID: gid, Home: "/home/" + name}
+	user := &User{Name: name, UID: id, GID: gid, Home: "/home/" + name}
 	shell := "/bin/sh"
 	if _, err := os.Stat(filepath.Join(d.Root, "bin/bash")); err == nil {
 		shell = "/bin/bash"

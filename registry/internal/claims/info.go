@@ -34,6 +34,7 @@ func infoOf(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) *v1alpha1.Sandbox
 	info.FullRoot = class.FullRoot
 	info.Snapshots = class.Snapshots
 	info.User = class.UserName()
+	info.Volumes = lifecycle.VolumeMounts(class)
 	if class.ToolServer != nil {
 		info.PreviewAddress = class.ToolServer.PreviewAddress
 	}

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/apiserver/pkg/registry/rest"
 
@@ -119,6 +120,7 @@ func (r *SearchREST) declared(ctx context.Context,
 	if err != nil {
 		return out, err
 	}
+	volumes := sets.New[string]()
 	for _, declared := range registry.Spec.Sandboxes {
 		class, _, err := r.classes(ctx, owner.Namespace, lifecycle.ClassOf(declared), txn.FromCache)
 		if err != nil {
@@ -127,9 +129,13 @@ func (r *SearchREST) declared(ctx context.Context,
 		entry := sandbox.DeclaredSandbox{Name: declared.Name, CreatedAt: registry.CreationTimestamp}
 		if class != nil {
 			entry.SandboxSize = sandbox.SandboxSize(sizeOf(class))
+			for _, volume := range class.Volumes {
+				volumes.Insert(volume.Name)
+			}
 		}
 		out.Declared = append(out.Declared, entry)
 	}
+	out.Volumes = sets.List(volumes)
 	return out, nil
 }
 

@@ -111,6 +111,10 @@ func withNewerSettings(sent, stored *sandbox.SandboxSettings) *sandbox.SandboxSe
 	out.SharedMemory = cmp.Or(out.SharedMemory, stored.SharedMemory)
 	out.Hosts = cmp.Or(out.Hosts, stored.Hosts)
 	out.Group = cmp.Or(out.Group, stored.Group)
+	out.GPUs = cmp.Or(out.GPUs, stored.GPUs)
+	if len(out.Volumes) == 0 {
+		out.Volumes = stored.Volumes
+	}
 	return &out
 }
 

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import partial
+from pathlib import PurePosixPath
 from typing import Any
 
 from .. import _group, _settings
 from .._blocking import in_thread
 from .._errors import BuildFailed, SandboxError
 from . import compose, harness
-from .container import Container, Image, Recipe
+from .container import ALL_GPUS, Container, Image, Recipe
 from .differences import Difference, Policy, some
 from .registry import Registries, Unreadable
 from .shared import Shared
@@ -84,7 +85,10 @@ class Checker:
         return replace(main, others=tuple(others))
 
     async def _check_one(self, asked: Container, in_group: bool) -> Checked:
+        if asked.gpus == ALL_GPUS:  # For a class without GPUs, the next call has the server's refusal.
+            asked = replace(asked, gpus=(await self._plan(replace(asked, gpus=0), None)).get("maxGPUs", 1))
         plan = await self._plan(asked, None)
+        _check_volumes(asked, plan)
         for hosts in asked.allow_lists:
             await self._answers.get(("hosts", hosts), partial(self._run.plan, {"hosts": _settings.host_list(hosts)}))
         docker_defaults = not asked.native and (in_group or self.policy.strict or plan.get("evaluations", False))
@@ -187,7 +191,9 @@ class Checker:
             return None
 
     async def _plan(self, asked: Container, image: str | None) -> Plan:
-        settings = _settings.chosen(image, asked.cpu, asked.memory, asked.disk, asked.network, asked.shared_memory)
+        settings = _settings.chosen(
+            image, asked.cpu, asked.memory, asked.disk, asked.network, asked.shared_memory, gpus=asked.gpus
+        )
         return await self._answers.get(frozenset(settings.items()), partial(self._run.plan, settings))
 
 
@@ -199,6 +205,16 @@ def _as_written(asked: Container, found: list[Difference]) -> Container:
         found.append(Difference("defaults", f"{asked.image} is pulled, and Docker would build it"))
         return replace(asked, build=None)
     return asked
+
+
+def _check_volumes(asked: Container, plan: Plan) -> None:
+    """A task's volume is emptied or filled at the start, which must not happen to one that sandboxes share."""
+    for mount in plan.get("volumes", ()):
+        shared = PurePosixPath(mount["mountPath"])
+        for own in (PurePosixPath(volume.target) for volume in asked.volumes):
+            if own.is_relative_to(shared) or shared.is_relative_to(own):
+                message = f"the task's volume at {own} overlaps the class's volume {mount['name']}: move one of them"
+                raise SandboxError(message, "Configuration")
 
 
 def _of_class(asked: Container, plan: Plan) -> Iterator[Difference]:
@@ -215,6 +231,8 @@ def _of_class(asked: Container, plan: Plan) -> Iterator[Difference]:
         yield _CERTIFICATES
         if not plan.get("transparentNetwork"):
             yield _VARIABLES
+    for mount in plan.get("volumes", ()):
+        yield Difference("class-volumes", f"all samples share the volume {mount['name']} at {mount['mountPath']}")
     if not plan.get("fullRoot"):
         yield Difference("root", "the class lacks full root, so the image's own user and folder do not apply")
     if not plan.get("evaluations"):

@@ -23,6 +23,7 @@ from .compose_file import (
     seconds,
     size_in_bytes,
 )
+from .compose_gpus import gpus_of
 from .compose_variables import read_env_file
 from .compose_volumes import refuse_shared, shared_memory_of, volumes_of
 from .compose_words import split
@@ -61,6 +62,8 @@ _HONOURED = {
     "links",
     "tmpfs",
     "cpuset",
+    "gpus",
+    "deploy.resources.reservations.devices",
 }
 _REPORTED = {"ports", "expose", "memswap_limit"}
 # These do not change what a command sees.
@@ -77,10 +80,8 @@ _IGNORED = {
     "deploy.resources.reservations.memory",
 }
 _CAUSES = {
-    "gpus": "a sandbox has no GPUs",
-    "deploy.resources.reservations.devices": "a sandbox has no GPUs or other devices",
-    "devices": "a sandbox has no GPUs or other devices",
-    "runtime": "a sandbox has no GPUs, and its class chooses the container runtime",
+    "devices": "a sandbox has no devices of its node: ask for GPUs with gpus",
+    "runtime": "a sandbox's class chooses the container runtime",
     "privileged": "a sandbox is never privileged",
     "cap_add": "a sandbox's capabilities are fixed",
     "cap_drop": "a sandbox's capabilities are fixed",
@@ -136,7 +137,9 @@ def _container(file: File, name: str) -> Container:
     memory = _quantity("the memory limit", service.get("mem_limit") or limits.get("memory"))
     hosts = _hosts(service)
     volumes = volumes_of(file, name)
-    differences = [*_differences(service, memory, hosts), *_differences_of_volumes(volumes)]
+    env = _environment(service, origin.folder, origin.variables)
+    gpus = gpus_of(service, env)
+    differences = [*_differences(service, memory, hosts), *_differences_of_volumes(volumes), *gpus.differences]
     hostname = links.member_hostname(file, name)
     if not hostname and (ignored := service.get("hostname")):
         detail = f"{ignored} leads to the sandbox, but the command hostname prints another name"
@@ -149,10 +152,11 @@ def _container(file: File, name: str) -> Container:
         memory=memory,
         disk=_quantity("storage_opt.size", nested(service, "storage_opt").get("size")),
         shared_memory=_quantity("shm_size", shared_memory_of(file, name)),
+        gpus=gpus.number,
         network=links.reaches_outside(file, name),
         user=service.get("user") or None,
         working_dir=service.get("working_dir") or None,
-        env=tuple(sorted(_environment(service, origin.folder, origin.variables).items())),
+        env=tuple(sorted(env.items())),
         entrypoint=_words("entrypoint", service.get("entrypoint")),
         cmd=_words("command", service.get("command")),
         stdin_open=is_true(service.get("stdin_open")),
@@ -209,7 +213,7 @@ def _refusals(service: Mapping[str, Any]) -> Iterator[str]:
     if not str(service.get("working_dir") or "/").startswith("/"):
         yield "working_dir is not an absolute path"
     for key, value in _other_keys(service):
-        if (key, value) == ("runtime", "runc"):  # It is Docker's default.
+        if key == "runtime" and value in ("runc", "nvidia"):  # The first is Docker's default, and the second adds GPUs.
             continue
         yield f"{key} is not supported" + (f" ({_CAUSES[key]})" if key in _CAUSES else "")
     if (mode := service.get("network_mode")) and mode not in ("none", "bridge", "default"):

@@ -14,6 +14,9 @@ Words = tuple[str, ...]
 
 STARTED, HEALTHY, COMPLETED = CONDITIONS = ("service_started", "service_healthy", "service_completed_successfully")
 
+# As a number of GPUs, this stands for the most that the class allows.
+ALL_GPUS = -1
+
 # Commands whose only purpose is to keep a container running, which a sandbox does anyway.
 _KEEP_ALIVE = re.compile(r"(\S*/)?(tail -[fF] /dev/null|sleep (inf|infinity)|(ba)?sh)")
 
@@ -108,6 +111,7 @@ class Container:
     memory: int | str | None = None
     disk: int | str | None = None
     shared_memory: str | None = None
+    gpus: int = 0
     network: bool = False
     # The lists of hosts that it has in the phases of a task, beginning with that of its start.
     allow_lists: tuple[Words, ...] = ()

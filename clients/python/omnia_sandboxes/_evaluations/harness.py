@@ -188,6 +188,7 @@ class Run:
                 memory=each.memory,
                 disk=each.disk,
                 shared_memory=each.shared_memory,
+                gpus=each.gpus,
                 network=each.network,
                 hosts=each.allow_lists[0] if each.allow_lists else None,
             )

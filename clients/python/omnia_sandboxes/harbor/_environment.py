@@ -81,6 +81,7 @@ class OmniaEnvironment(BaseEnvironment):
     @property
     def capabilities(self) -> EnvironmentCapabilities:
         return EnvironmentCapabilities(
+            gpus=True,
             disable_internet=True,
             dynamic_network_policy=True,
             network_allowlist=True,
@@ -112,8 +113,8 @@ class OmniaEnvironment(BaseEnvironment):
         """Harbor would refuse some of these itself, but one at a time and without the task's name."""
         config = self.task_env_config
         found = []
-        if config.gpus or config.tpu:
-            found.append(f"{'GPUs' if config.gpus else 'TPUs'} (leave the task out)")
+        if config.tpu:
+            found.append("TPUs (leave the task out)")
         if config.os != TaskOS.LINUX:
             found.append(f"the operating system {config.os.value} (leave the task out)")
         if self._host_mounts:
@@ -164,8 +165,15 @@ class OmniaEnvironment(BaseEnvironment):
             )
         except ValueError as error:
             raise ValueError(f"Omnia sandboxes cannot run {self.environment_name}: {error}") from None
+        gpus = asked.gpus or self._effective_gpus
+        differences = asked.differences
+        if gpus and (models := self.task_env_config.gpu_types):
+            detail = f"the task asks for {' or '.join(models)}, and gets whichever model the class's nodes have"
+            differences = (*differences, Difference("gpu-model", detail))
         return replace(
             asked,
+            gpus=gpus,
+            differences=differences,
             cpu=asked.cpu or cpus,
             memory=asked.memory or memory,
             disk=asked.disk or self._effective_storage_mb,

@@ -48,6 +48,7 @@ class OmniaConfig(_Strict):
     memory: int | str | None = None
     """A number of MiB, or a quantity such as "2Gi". So is disk."""
     disk: int | str | None = None
+    gpus: int = Field(default=0, ge=0)
     network: bool = False
     """Whether the sandbox may reach what its class allows."""
     user: str | None = None

@@ -122,6 +122,7 @@ def _native(config: OmniaConfig) -> Container:
         cpu=config.cpu,
         memory=config.memory,
         disk=config.disk,
+        gpus=config.gpus,
         network=config.network,
         user=config.user,
         working_dir=config.working_dir,

@@ -202,6 +202,27 @@ func (b *ClusterSandboxClassSpecApplyConfiguration) WithFilesystem(value *Filesy
 	return b
 }
 
+// WithVolumes adds the given value to the Volumes field in the declarative configuration
+// and returns the receiver, so that objects can be build by chaining "With" function invocations.
+// If called multiple times, values provided by each call will be appended to the Volumes field.
+func (b *ClusterSandboxClassSpecApplyConfiguration) WithVolumes(values ...*DataVolumeApplyConfiguration) *ClusterSandboxClassSpecApplyConfiguration {
+	for i := range values {
+		if values[i] == nil {
+			panic("nil value passed to WithVolumes")
+		}
+		b.SandboxClassSpecApplyConfiguration.Volumes = append(b.SandboxClassSpecApplyConfiguration.Volumes, *values[i])
+	}
+	return b
+}
+
+// WithGPUs sets the GPUs field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the GPUs field is set to the value of the last call.
+func (b *ClusterSandboxClassSpecApplyConfiguration) WithGPUs(value *ClassGPUsApplyConfiguration) *ClusterSandboxClassSpecApplyConfiguration {
+	b.SandboxClassSpecApplyConfiguration.GPUs = value
+	return b
+}
+
 // WithSuspendIdle sets the SuspendIdle field in the declarative configuration to the given value
 // and returns the receiver, so that objects can be built by chaining "With" function invocations.
 // If called multiple times, the SuspendIdle field is set to the value of the last call.

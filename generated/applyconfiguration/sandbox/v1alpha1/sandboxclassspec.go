@@ -80,6 +80,11 @@ type SandboxClassSpecApplyConfiguration struct {
 	Readiness *ReadinessApplyConfiguration `json:"readiness,omitempty"`
 	// filesystem defines where the sandbox may write.
 	Filesystem *FilesystemApplyConfiguration `json:"filesystem,omitempty"`
+	// volumes are data sets, models and caches that sandboxes share (at most 16). They require toolServer.
+	Volumes []DataVolumeApplyConfiguration `json:"volumes,omitempty"`
+	// gpus lets a request ask for GPUs. A sandbox that asks for none gets none, whatever its image sets. It requires
+	// toolServer.
+	GPUs *ClassGPUsApplyConfiguration `json:"gpus,omitempty"`
 	// suspendIdle suspends an idle sandbox instead of deleting its claim. The pod is deleted, and the next acquire resumes the
 	// sandbox at the same address with its files. It requires filesystem.workspace or snapshots.
 	SuspendIdle *bool `json:"suspendIdle,omitempty"`
@@ -291,6 +296,27 @@ func (b *SandboxClassSpecApplyConfiguration) WithReadiness(value *ReadinessApply
 // If called multiple times, the Filesystem field is set to the value of the last call.
 func (b *SandboxClassSpecApplyConfiguration) WithFilesystem(value *FilesystemApplyConfiguration) *SandboxClassSpecApplyConfiguration {
 	b.Filesystem = value
+	return b
+}
+
+// WithVolumes adds the given value to the Volumes field in the declarative configuration
+// and returns the receiver, so that objects can be build by chaining "With" function invocations.
+// If called multiple times, values provided by each call will be appended to the Volumes field.
+func (b *SandboxClassSpecApplyConfiguration) WithVolumes(values ...*DataVolumeApplyConfiguration) *SandboxClassSpecApplyConfiguration {
+	for i := range values {
+		if values[i] == nil {
+			panic("nil value passed to WithVolumes")
+		}
+		b.Volumes = append(b.Volumes, *values[i])
+	}
+	return b
+}
+
+// WithGPUs sets the GPUs field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the GPUs field is set to the value of the last call.
+func (b *SandboxClassSpecApplyConfiguration) WithGPUs(value *ClassGPUsApplyConfiguration) *SandboxClassSpecApplyConfiguration {
+	b.GPUs = value
 	return b
 }
 

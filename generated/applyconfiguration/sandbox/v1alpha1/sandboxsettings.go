@@ -13,8 +13,8 @@ import (
 // with apply.
 //
 // SandboxSettings are the options that a caller can choose for a new sandbox. A pool can serve the request unless image,
-// cpu, memory, disk, sharedMemory, noNetwork or group make the sandbox differ from the pool's. If the claim already
-// exists with different settings, the acquire fails with DeclarationMismatch.
+// cpu, memory, disk, sharedMemory, noNetwork, group, volumes or gpus make the sandbox differ from the pool's. If the
+// claim already exists with different settings, the acquire fails with DeclarationMismatch.
 type SandboxSettingsApplyConfiguration struct {
 	// variables are environment variables for every command (at most 128, and 32 KiB in total). The class must have toolServer.
 	// They are stored encrypted and never returned. However, the sandbox can read them, and therefore so can anyone who may use its
@@ -56,6 +56,11 @@ type SandboxSettingsApplyConfiguration struct {
 	// group makes the sandbox the member of a group that the handle's instance names. The class must have
 	// allowedSettings.groups. A session has at most one group at a time.
 	Group *SandboxGroupApplyConfiguration `json:"group,omitempty"`
+	// volumes chooses among the class's optional volumes, and may give any of its volumes another path or make it
+	// read-only (at most 16). A fork inherits them, and a snapshot does not.
+	Volumes []VolumeMountApplyConfiguration `json:"volumes,omitempty"`
+	// gpus is the number of GPUs, up to the class's gpus.max. A fork inherits it, and a snapshot does not.
+	GPUs *int32 `json:"gpus,omitempty"`
 }
 
 // SandboxSettingsApplyConfiguration constructs a declarative configuration of the SandboxSettings type for use with
@@ -193,5 +198,26 @@ func (b *SandboxSettingsApplyConfiguration) WithHosts(value *AllowedHostsApplyCo
 // If called multiple times, the Group field is set to the value of the last call.
 func (b *SandboxSettingsApplyConfiguration) WithGroup(value *SandboxGroupApplyConfiguration) *SandboxSettingsApplyConfiguration {
 	b.Group = value
+	return b
+}
+
+// WithVolumes adds the given value to the Volumes field in the declarative configuration
+// and returns the receiver, so that objects can be build by chaining "With" function invocations.
+// If called multiple times, values provided by each call will be appended to the Volumes field.
+func (b *SandboxSettingsApplyConfiguration) WithVolumes(values ...*VolumeMountApplyConfiguration) *SandboxSettingsApplyConfiguration {
+	for i := range values {
+		if values[i] == nil {
+			panic("nil value passed to WithVolumes")
+		}
+		b.Volumes = append(b.Volumes, *values[i])
+	}
+	return b
+}
+
+// WithGPUs sets the GPUs field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the GPUs field is set to the value of the last call.
+func (b *SandboxSettingsApplyConfiguration) WithGPUs(value int32) *SandboxSettingsApplyConfiguration {
+	b.GPUs = &value
 	return b
 }

@@ -1,4 +1,4 @@
-// Package settings parses the flags that choose a sandbox's image, size and environment.
+// Package settings parses the flags that choose a sandbox's image, size, volumes and environment.
 package settings
 
 import (
@@ -16,7 +16,8 @@ import (
 
 // Flags are the flags that become the settings of an acquire or a build.
 type Flags struct {
-	env, hosts               []string
+	env, hosts, volumes      []string
+	gpus                     int32
 	image, cpu, memory, disk string
 	Snapshot                 string
 	noNetwork                bool
@@ -33,6 +34,9 @@ func (s *Flags) AddFlags(flags *pflag.FlagSet) {
 		"Start with the files and the image of the snapshot with this `NAME` or ID")
 	flags.StringSliceVar(&s.hosts, "hosts", nil,
 		"Let the sandbox reach only these `HOSTS` of its Connections, separated by commas")
+	flags.StringArrayVar(&s.volumes, "volume", nil,
+		"Mount one of the class's volumes, as `NAME[:PATH][:ro]`. May be repeated")
+	flags.Int32Var(&s.gpus, "gpus", 0, "Use this many GPUs, if the class allows that")
 	s.AddSizeFlags(flags)
 }
 
@@ -51,7 +55,14 @@ func (s *Flags) Parse(flags *pflag.FlagSet) (*v1alpha1.SandboxSettings, error) {
 	if flags.Changed("snapshot") && s.Snapshot == "" {
 		return nil, errors.New("--snapshot is empty: give a name or an ID that kubectl sandbox snapshots lists")
 	}
-	out := &v1alpha1.SandboxSettings{Image: s.image, NoNetwork: s.noNetwork, Snapshot: s.Snapshot}
+	out := &v1alpha1.SandboxSettings{Image: s.image, NoNetwork: s.noNetwork, Snapshot: s.Snapshot, GPUs: s.gpus}
+	for _, value := range s.volumes {
+		mount, err := ParseVolume("--volume", value)
+		if err != nil {
+			return nil, err
+		}
+		out.Volumes = append(out.Volumes, mount)
+	}
 	if flags.Changed("hosts") {
 		out.Hosts = &v1alpha1.AllowedHosts{Allow: s.hosts}
 	}

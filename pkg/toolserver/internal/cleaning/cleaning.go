@@ -16,6 +16,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
 )
 
+var errChanged = errors.New("the pod's mounts, addresses or working folder have changed since it started")
+
 // Pod names what outlives a container.
 type Pod struct {
 	// Volumes are the mount points of the writable volumes.
@@ -82,6 +84,9 @@ func (p Pod) Restore(ctx context.Context, recorded string, otherImage bool) erro
 	if err := json.Unmarshal([]byte(recorded), &state); err != nil {
 		return err
 	}
+	if otherImage && !state.Layout.hasSameMounts() { // its links could lead the cleaning into a data volume
+		return errChanged
+	}
 	if err := freePorts(ctx, p.Port); err != nil {
 		return err
 	}
@@ -102,7 +107,7 @@ func (p Pod) Restore(ctx context.Context, recorded string, otherImage bool) erro
 		state.Layout = layoutOf(paths)
 	}
 	if now, err := record(paths, state.Layout); err != nil || pathsErr != nil || now != recorded {
-		return errors.New("the pod's mounts, addresses or working folder have changed since it started")
+		return errChanged
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -34,6 +35,11 @@ func layoutOf(paths []string) layout {
 		out.Workdir = workdir
 	}
 	return out
+}
+
+// hasSameMounts reports whether each path still leads to the mount that was recorded.
+func (l layout) hasSameMounts() bool {
+	return maps.Equal(l.Mounts, layoutOf(slices.Collect(maps.Keys(l.Mounts))).Mounts)
 }
 
 // CheckNoLinks fails if a volume has a symbolic link, which the container runtime may have followed to the WORKDIR of

@@ -40,32 +40,34 @@ import (
 // REST serves sandboxclaims/{name}/acquire: it gets the claim of a runtime, session and handle, or creates it, and
 // waits until it is Bound.
 type REST struct {
-	claims      *claims.Store
-	callers     *callers.Checker
-	classes     claims.ClassFinder
-	namespaces  corev1listers.NamespaceLister
-	connections claims.ConnectionFinder
-	sessions    SessionFinder
-	keys        func() keys.Ring
-	free        FreeSandboxes
-	pools       PoolFinder
-	pods        claims.PodFinder
-	waiters     *claims.Waiters
-	clock       clock.Clock
-	workspaces  claims.Workspaces
-	snapshots   *snapshots.Snapshots
-	variables   *claims.Variables
-	grants      *claims.Grants
-	maxKeep     time.Duration
+	claims       *claims.Store
+	callers      *callers.Checker
+	classes      claims.ClassFinder
+	namespaces   corev1listers.NamespaceLister
+	volumeClaims VolumeClaimFinder
+	connections  claims.ConnectionFinder
+	sessions     SessionFinder
+	keys         func() keys.Ring
+	free         FreeSandboxes
+	pools        PoolFinder
+	pods         claims.PodFinder
+	waiters      *claims.Waiters
+	clock        clock.Clock
+	workspaces   claims.Workspaces
+	snapshots    *snapshots.Snapshots
+	variables    *claims.Variables
+	grants       *claims.Grants
+	maxKeep      time.Duration
 }
 
 // Config is what only acquire needs.
 type Config struct {
-	Namespaces corev1listers.NamespaceLister
-	Sessions   SessionFinder
-	Free       FreeSandboxes
-	Pools      PoolFinder
-	Snapshots  *snapshots.Snapshots
+	Namespaces   corev1listers.NamespaceLister
+	VolumeClaims VolumeClaimFinder
+	Sessions     SessionFinder
+	Free         FreeSandboxes
+	Pools        PoolFinder
+	Snapshots    *snapshots.Snapshots
 }
 
 func NewREST(shared claims.Shared, cfg Config) *REST {
@@ -75,6 +77,7 @@ func NewREST(shared claims.Shared, cfg Config) *REST {
 		classes: shared.Classes, connections: shared.Connections, pods: shared.Pods, keys: shared.Keys,
 		workspaces: shared.Workspaces, variables: shared.Variables, grants: shared.Grants, maxKeep: shared.MaxKeep,
 		namespaces: cfg.Namespaces, sessions: cfg.Sessions, free: cfg.Free, pools: cfg.Pools, snapshots: cfg.Snapshots,
+		volumeClaims: cfg.VolumeClaims,
 	}
 }
 
@@ -247,7 +250,7 @@ func (a *acquisition) answerWith(ctx context.Context, claim *sandbox.SandboxClai
 	status := answer(claim, a.history.created == claim.UID)
 	nameCaller(ctx, &status)
 	if a.req.dryRun && a.history.want != nil {
-		status.Plan = (*sandbox.SandboxPlan)(lifecycle.PlanOf(a.history.want))
+		status.Plan = convert.With(lifecycle.PlanOf(a.history.want), v1alpha1.Convert_v1alpha1_SandboxPlan_To_sandbox_SandboxPlan)
 	}
 	if a.req.dryRun || status.Phase != sandbox.PhaseBound {
 		return status, nil

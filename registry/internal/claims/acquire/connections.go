@@ -34,7 +34,7 @@ func (a *acquisition) bind(ctx context.Context, fresh *sandbox.SandboxClaim, ver
 		Seal:        a.keys().Newest(),
 	}
 	if class.FullRoot {
-		env.FullRootRefusal = a.fullRootRefusal()
+		env.FullRootRefusal = lifecycle.FullRootRefusal(a.req.namespace, a.namespaceLabels())
 	}
 	asked := lifecycle.RequestOf(claims.Versioned(fresh))
 	if env.Projects, err = projectsFor(ctx, a.workspaces, a.req.name, asked); err != nil {
@@ -55,6 +55,9 @@ func (a *acquisition) bind(ctx context.Context, fresh *sandbox.SandboxClaim, ver
 		return nil, nil, read.Err
 	case want == nil:
 		return nil, nil, refusal.New(metav1.StatusReason(verdict.Reason), a.req.name, "%s", verdict.Message)
+	}
+	if err := a.checkVolumes(ctx, &want.Class, version); err != nil {
+		return nil, nil, err
 	}
 	if a.terms.inheritedHosts == nil {
 		if why := lifecycle.HostsRefusal(class, asked.Settings, want.Egress, env.Connections); why != "" {

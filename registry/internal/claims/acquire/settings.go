@@ -35,13 +35,12 @@ func (a *acquisition) applySettings(fresh *sandbox.SandboxClaim, want *v1alpha1.
 	return nil
 }
 
-// fullRootRefusal returns what the call's namespace lacks for a class with fullRoot; empty if it lacks nothing.
-func (a *acquisition) fullRootRefusal() string {
-	var labels map[string]string
-	if namespace, err := a.namespaces.Get(a.req.namespace); err == nil { // a cache fails only if it has no such namespace
-		labels = namespace.Labels
+func (a *acquisition) namespaceLabels() map[string]string {
+	namespace, err := a.namespaces.Get(a.req.namespace)
+	if err != nil { // a cache fails only if it has no such namespace
+		return nil
 	}
-	return lifecycle.FullRootRefusal(a.req.namespace, labels)
+	return namespace.Labels
 }
 
 // withdrawImage deletes a claim whose image was not found, so that its handle is free for another, and refuses the call.

@@ -83,7 +83,9 @@ func (r *Step) whyNotReusable(ctx context.Context, s *v1alpha1.Sandbox, claim cl
 	}
 	pod := &corev1.Pod{}
 	obstacle, err := pods.CheckFullRoot(ctx, r.Clusters, s)
-	switch err := cmp.Or(err, client.IgnoreNotFound(r.Host.Live.Get(ctx, step.PodKey(s), pod))); {
+	claims, claimsErr := pods.VolumeClaims(ctx, r.Clusters, r.Host, s)
+	obstacle = cmp.Or(obstacle, claims.Obstacle(&s.Spec.Class))
+	switch err := cmp.Or(err, claimsErr, client.IgnoreNotFound(r.Host.Live.Get(ctx, step.PodKey(s), pod))); {
 	case err != nil:
 		return &reuse.Discard{Reason: reuse.Unavailable, Message: err.Error()}
 	case obstacle.Exists():

@@ -26,6 +26,9 @@ func (r *Step) create(ctx context.Context, w *step.Work) (*corev1.Pod, lifecycle
 	if err != nil {
 		return nil, lifecycle.Obstacle{}, err
 	}
+	if obstacle, err := r.scheduleWithVolumes(ctx, s, pod); err != nil || obstacle.Exists() {
+		return nil, obstacle, err
+	}
 	hostobjects.UseToolsImage(pod, s, r.ToolsImage)
 	if err := r.awaitClaim(ctx, w, pod); err != nil {
 		return nil, lifecycle.Obstacle{}, err

@@ -20,13 +20,16 @@ import (
 // lastStateTTL is for how long the last state of a pod is remembered after its deletion. It outlasts maxBackoff.
 const lastStateTTL = 10 * time.Minute
 
-// Report notes the pod's node and restarts, and why its volume is missing.
+// Report notes the pod's node and restarts, and which volume or GPU it lacks.
 func (r *Step) Report(ctx context.Context, w *step.Work) (lifecycle.Obstacle, error) {
 	r.fastStart.learnUserFiles(ctx, w.Sandbox, w.Pod) // before noteRestarts records that the pod has been ready
 	r.noteRestarts(w)
 	w.Sandbox.Status.NodeName = w.Pod.Spec.NodeName
 	w.Seen.VolumeFailure = r.volumeFailure(ctx, w)
-	return lifecycle.Obstacle{}, nil
+	if obstacle := lifecycle.WaitingForGPU(&w.Sandbox.Spec.Class, w.Seen.Pod); obstacle.Exists() {
+		return obstacle, nil
+	}
+	return r.volumeObstacle(ctx, w)
 }
 
 // noteRestarts counts the restarts of a pod from when it is first ready. Those of a free Sandbox cost nobody anything.

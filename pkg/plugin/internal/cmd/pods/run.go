@@ -38,6 +38,7 @@ func NewRunCommand(f *cli.Factory) *cobra.Command {
 		Example: "  kubectl sandbox run\n  kubectl sandbox run -- echo hello\n" +
 			"  kubectl sandbox run --keep -- python3 <main.py\n" +
 			"  kubectl sandbox run --image registry.example.com/tasks/build:1 --memory 2Gi --no-network\n" +
+			"  kubectl sandbox run --volume models:/models --gpus 1\n" +
 			"  kubectl sandbox run --snapshot with-postgres",
 		Args:              cli.Arguments(0, 1),
 		ValidArgsFunction: f.Complete(o.sandboxNames),

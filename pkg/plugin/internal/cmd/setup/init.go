@@ -1,33 +1,26 @@
 package setup
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
-	"text/template"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"k8s.io/client-go/discovery"
-	"sigs.k8s.io/yaml"
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxvalidation "github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/doctor"
-	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cli"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/kubectl"
@@ -35,36 +28,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/settings"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/terminal"
 )
-
-//go:embed init.yaml.tmpl
-var initTemplate string
-
-const omniaHint = `This cluster has Omnia, so init leaves out the ToolRegistry and the AgentRuntime. Add to the spec of your ToolRegistry:
-
-  sandboxes:
-    - name: shell
-      classRef: {kind: SandboxClass, name: {{.Name}}-shell}
-{{- if .Allowed.Groups}}
-      maxInstances: {{.MaxMembers}}
-{{- end}}
-{{- if .Project}}
-      targetPath: {{.ProjectPath}}
-{{- end}}
-
-and to the spec of the AgentRuntime that refers to it:
-
-  sandbox:
-    enabled: true
-{{- if .Allowed.Groups}}
-    maxPerSession: {{.MaxMembers}}
-{{- end}}
-{{- template "bindings" .}}
-{{- if .Pool}}
-
-The pool is for the AgentRuntime {{.Name}}. If yours has another name, give it as --name. Its maxConcurrent must leave room for {{.Pool}} free sandboxes.
-{{- end}}
-
-`
 
 // requestedMemory is what a sandbox requests, and so the least that its limit may be.
 var requestedMemory = resource.MustParse("64Mi")
@@ -104,6 +67,7 @@ type initOptions struct {
 	Evaluations          bool
 	Allowed              allowedSettings
 	impliedOptions
+	volumeOptions
 	// AdminSteps are the commands that let the namespace run a class with full root, if init does not run them.
 	AdminSteps []string
 	// Volume is the name of the workspace volume, if init must create it.
@@ -170,6 +134,7 @@ func NewInitCommand(f *cli.Factory) *cobra.Command {
 			"  kubectl sandbox init --root --workdir /testbed --apply\n" +
 			"  kubectl sandbox init evals --evaluations --internet --apply\n" +
 			"  kubectl sandbox init machines --full-root --snapshots --apply\n" +
+			"  kubectl sandbox init --volume datasets --volume cache:/cache:rw --max-gpus 1 --apply\n" +
 			"  kubectl sandbox init --project shop --apply\n" +
 			"  kubectl sandbox init >sandbox.yaml",
 		RunE: f.Connected(&o.cluster, o.run),
@@ -193,6 +158,7 @@ func NewInitCommand(f *cli.Factory) *cobra.Command {
 			"Its changes reach the project only when somebody approves them, .gitignore applies, "+
 			"and text files are merged")
 	o.Allowed.addFlags(cmd.Flags())
+	o.volumeOptions.addFlags(cmd.Flags())
 	o.addEvaluationsFlags(cmd.Flags())
 	cmd.Flags().BoolVar(&o.E2B, "e2b", false, "Match what code written for E2B expects: "+
 		"the user is named user, and a pause keeps its home directory /home/user. "+
@@ -258,7 +224,7 @@ func (o *initOptions) complete(flags *pflag.FlagSet) (err error) {
 	if err := o.completeAllowed(flags); err != nil {
 		return err
 	}
-	if err := o.completeCPURequest(); err != nil {
+	if err := cmp.Or(o.completeCPURequest(), o.volumeOptions.complete()); err != nil {
 		return err
 	}
 	o.Connections, err = o.access.connections(o.Name, "")
@@ -330,19 +296,18 @@ func (o *initOptions) run(cmd *cobra.Command, args []string) error {
 		fmt.Fprintln(o.ErrOut,
 			"Warning: a sandbox with full root has no workspace, so it cannot be paused without --snapshots.")
 	}
-	manifests := template.Must(template.New("init").Funcs(template.FuncMap{"manifest": manifest}).Parse(initTemplate))
-	if o.HasOmnia = o.hasOmnia(); o.HasOmnia {
-		if err := template.Must(manifests.New("hint").Parse(omniaHint)).Execute(o.ErrOut, o); err != nil {
-			return err
-		}
+	missingLabels, err := o.findVolumeClaims(cmd.Context())
+	if err != nil {
+		return err
 	}
-	// Omnia has its own volume. Without a cluster or the right to look, it is printed.
-	volume := lifecycle.VolumeName(o.cluster.Namespace)
-	if o.HasWorkspace() && !o.HasOmnia && o.cluster.Get(cmd.Context(), volume, &corev1.PersistentVolumeClaim{}) != nil {
-		o.Volume = volume
+	objects, err := o.render(cmd.Context())
+	if err != nil {
+		return err
 	}
-	var objects bytes.Buffer
-	if err := manifests.Execute(&objects, o); err != nil {
+	if err := checkVolumes(objects.String()); err != nil {
+		return err
+	}
+	if err := o.setLabels(cmd.Context(), missingLabels); err != nil {
 		return err
 	}
 	if !o.apply {
@@ -350,27 +315,7 @@ func (o *initOptions) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	// Its own field manager, so that what somebody else has set is a conflict, and is not overwritten.
-	return o.kubectl.Run(cmd, &objects, "apply", "--server-side", "--field-manager=kubectl-sandbox", "--filename=-")
-}
-
-// manifest returns a Connection as YAML, without its empty status.
-func manifest(c *v1alpha1.Connection) (string, error) {
-	text, err := yaml.Marshal(map[string]any{
-		"apiVersion": c.APIVersion,
-		"kind":       c.Kind,
-		"metadata":   c.ObjectMeta,
-		"spec":       c.Spec,
-	})
-	return strings.TrimSpace(string(text)), err
-}
-
-// hasOmnia says whether Omnia's group has other kinds than those of omnia-crds.yaml. Without a cluster, init prints
-// what one without Omnia needs.
-func (o *initOptions) hasOmnia() bool {
-	served, err := o.cluster.Discovery.ServerResourcesForGroupVersion(omniav1alpha1.SchemeGroupVersion.String())
-	return err == nil && slices.ContainsFunc(served.APIResources, func(r metav1.APIResource) bool {
-		return !o.cluster.Objects.Scheme().Recognizes(omniav1alpha1.SchemeGroupVersion.WithKind(r.Kind))
-	})
+	return o.kubectl.Run(cmd, objects, "apply", "--server-side", "--field-manager=kubectl-sandbox", "--filename=-")
 }
 
 // awaitServer waits until kubectl can find the server's kinds, because init mostly follows the installation at once.

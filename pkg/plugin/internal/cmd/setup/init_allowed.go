@@ -6,7 +6,9 @@ import (
 	"fmt"
 
 	"github.com/spf13/pflag"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -21,8 +23,11 @@ const (
 	defaultMaxDisk   = "20Gi"
 )
 
-// maxPatterns is the most that a class may list.
-const maxPatterns = 64
+// The most that a class may have.
+const (
+	maxPatterns = 64
+	maxGPUs     = 64
+)
 
 // requestedCPU is what a sandbox requests by default, and so the least that its limit may be.
 var requestedCPU = resource.MustParse("50m")
@@ -32,6 +37,9 @@ type allowedSettings struct {
 	Images                     []string
 	MaxCPU, MaxMemory, MaxDisk string
 	Groups                     bool
+	// MaxGPUs and GPUResource become the class's gpus.
+	MaxGPUs     int
+	GPUResource string
 }
 
 func (a *allowedSettings) addFlags(flags *pflag.FlagSet) {
@@ -43,6 +51,9 @@ func (a *allowedSettings) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&a.MaxMemory, "max-memory", "",
 		"The most memory that a caller may ask for"+withImages+defaultMaxMemory)
 	flags.StringVar(&a.MaxDisk, "max-disk", "", "The most disk that a caller may ask for"+withImages+defaultMaxDisk)
+	flags.IntVar(&a.MaxGPUs, "max-gpus", 0, "The most GPUs that a caller may ask for")
+	flags.StringVar(&a.GPUResource, "gpu-resource", "nvidia.com/gpu",
+		"The extended resource that is a GPU on the nodes. It needs --max-gpus")
 	flags.BoolVar(&a.Groups, "groups", false, "Let a caller create groups of sandboxes that reach each other, such as "+
 		"an application and its database. It implies --full-root and --gateway-only")
 }
@@ -71,7 +82,17 @@ func (a *allowedSettings) check(flags *pflag.FlagSet) error {
 	if flags.Changed("max-disk") {
 		diskErr = settings.CheckSize("--max-disk", a.MaxDisk, validation.MinSize)
 	}
-	return cmp.Or(cpuErr, memoryErr, diskErr)
+	return cmp.Or(cpuErr, memoryErr, diskErr, a.checkGPUs(flags))
+}
+
+func (a *allowedSettings) checkGPUs(flags *pflag.FlagSet) error {
+	if a.MaxGPUs < 0 || a.MaxGPUs > maxGPUs {
+		return fmt.Errorf("--max-gpus is %d: give a number from 1 to %d, or 0 for none", a.MaxGPUs, maxGPUs)
+	}
+	if a.MaxGPUs == 0 && flags.Changed("gpu-resource") {
+		return errors.New("--gpu-resource needs --max-gpus: say how many a sandbox may have")
+	}
+	return validation.ValidateGPUResource(corev1.ResourceName(a.GPUResource), field.NewPath("--gpu-resource")).ToAggregate()
 }
 
 // completeGroups sets what --groups implies.

@@ -1,0 +1,44 @@
+package toolserver
+
+import (
+	"slices"
+
+	"github.com/altairalabs/omnia-sandboxes/internal/volumecheck"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/archive"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
+)
+
+// checkDataVolumes runs before anything is written or cleaned.
+func (o Options) checkDataVolumes() error {
+	if len(o.DataVolumes) == 0 {
+		return nil
+	}
+	points, err := archive.MountPoints()
+	if err != nil {
+		return err
+	}
+	var user *users.User
+	if o.FullRoot {
+		user = imageUsers.Expect(o.User, o.UID)
+		if err := user.Check(); err != nil {
+			return err
+		}
+	}
+	container := volumecheck.Container{
+		MountPoints: points,
+		OwnFolders:  slices.Concat([]string{toolsPath, "/etc", "/run", "/tmp"}, o.ReuseVolumes, o.SnapshotVolumes),
+		MayWrite: func(folder string) bool {
+			defer user.Assume()()
+			return filesystem.Writable(folder) && filesystem.Searchable(folder)
+		},
+	}
+	return container.Check(o.DataVolumes)
+}
+
+// outsideDataVolumes returns those of the folders that the tool server may change.
+func (o Options) outsideDataVolumes(folders []string) []string {
+	return slices.DeleteFunc(slices.Clone(folders), func(folder string) bool {
+		return slices.ContainsFunc(o.DataVolumes, func(volume volumecheck.Mount) bool { return volume.Contains(folder) })
+	})
+}
