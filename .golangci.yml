@@ -36,6 +36,7 @@ linters:
             - "**/pkg/agentsession/**"
             - "**/internal/reuse/**"
             - "**/internal/groups/**"
+            - "**/internal/{datavolumes,volumefaults}/**"
           deny:
             - pkg: k8s.io/client-go
               desc: lifecycle, mounts, hostobjects and explain are pure; whoever calls them reads and writes
@@ -247,7 +248,7 @@ linters:
       - zz_generated
     rules:
       # The clock is forbidden where decisions are pure, and nowhere else.
-      - path-except: ^(pkg/(lifecycle|hostobjects|explain|mounts|connections|agentsession)|internal/(reuse|groups))/
+      - path-except: ^(pkg/(lifecycle|hostobjects|explain|mounts|connections|agentsession)|internal/(reuse|groups|datavolumes|volumefaults))/
         linters: [forbidigo]
 formatters:
   enable:

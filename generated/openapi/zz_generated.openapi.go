@@ -3065,7 +3065,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 					},
 					"reuse": {
 						SchemaProps: spec.SchemaProps{
-							Description: "reuse keeps a pod when its claim ends, and gives it to a later claim of the same AgentRuntime with a new container and empty volumes. It requires gatewayOnly and toolServer, and rules out filesystem.workspace, readiness and further ports. A sandbox with a browser session is never reused. With root, a free pod can also take another image.",
+							Description: "reuse keeps a pod when its claim ends, and gives it to a later claim of the same AgentRuntime with a new container and empty scratch volumes. It requires gatewayOnly and toolServer, and rules out filesystem.workspace, readiness and further ports. A sandbox with a browser session is never reused. With root, a free pod can also take another image.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -7704,7 +7704,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 					},
 					"reuse": {
 						SchemaProps: spec.SchemaProps{
-							Description: "reuse keeps a pod when its claim ends, and gives it to a later claim of the same AgentRuntime with a new container and empty volumes. It requires gatewayOnly and toolServer, and rules out filesystem.workspace, readiness and further ports. A sandbox with a browser session is never reused. With root, a free pod can also take another image.",
+							Description: "reuse keeps a pod when its claim ends, and gives it to a later claim of the same AgentRuntime with a new container and empty scratch volumes. It requires gatewayOnly and toolServer, and rules out filesystem.workspace, readiness and further ports. A sandbox with a browser session is never reused. With root, a free pod can also take another image.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},

@@ -83,6 +83,8 @@ type Container struct {
 	MountPoints []string
 	// OwnFolders are those that the tool server writes to, empties or archives.
 	OwnFolders []string
+	// Home is a folder whose owner the tool server may set, or empty. Unlike the others, it may contain a volume.
+	Home string
 	// MayWrite reports whether the sandbox's user may create files in a folder.
 	MayWrite func(folder string) bool
 }
@@ -90,9 +92,9 @@ type Container struct {
 // Check returns a *Failure for the first volume that cannot be used. It changes no file.
 func (c Container) Check(mounts []Mount) error {
 	for i, mount := range mounts {
-		resolved, err := filepath.EvalSymlinks(mount.Path)
+		isMoved := resolve(mount.Path) != mount.Path
 		switch {
-		case err == nil && resolved != mount.Path, slices.ContainsFunc(c.OwnFolders, mount.overlaps):
+		case isMoved, mount.Contains(resolve(c.Home)), slices.ContainsFunc(c.OwnFolders, mount.overlaps):
 			return &Failure{Linked, i}
 		case !slices.Contains(c.MountPoints, mount.Path):
 			return &Failure{NotMounted, i}
@@ -104,6 +106,15 @@ func (c Container) Check(mounts []Mount) error {
 }
 
 func (m Mount) overlaps(folder string) bool {
-	resolved, err := filepath.EvalSymlinks(folder)
-	return err == nil && (m.Contains(resolved) || Mount{Path: resolved}.Contains(m.Path))
+	folder = resolve(folder)
+	return m.Contains(folder) || Mount{Path: folder}.Contains(m.Path)
+}
+
+// resolve follows the links in the part of a path that this user can reach.
+func resolve(path string) string {
+	resolved, err := filepath.EvalSymlinks(path)
+	if err == nil || path == "/" {
+		return resolved
+	}
+	return filepath.Join(resolve(filepath.Dir(path)), filepath.Base(path))
 }

@@ -39,8 +39,9 @@ func (o *PlatformOptions) addFlags(fs *pflag.FlagSet) {
 		"Keys that a class may use in podLabels and podAnnotations, separated by commas. DOMAIN/* allows all keys of a domain. "+
 			"Do not list keys that a network plugin or a webhook acts on.")
 	fs.StringVar((*string)(&o.UserNamespaces), "user-namespaces", string(o.UserNamespaces),
-		"Whether sandboxes without a workspace or a RuntimeClass get a user namespace: Always, Never or Auto. With Auto, "+
-			"they get one once a probe pod has shown that user namespaces work on their kind of node. A class can override it.")
+		"Whether sandboxes without a PersistentVolumeClaim, a GPU or a RuntimeClass get a user namespace: Always, Never "+
+			"or Auto. With Auto, they get one once a probe pod has shown that user namespaces work on their kind of node. "+
+			"A class can override it.")
 	fs.StringSliceVar(&o.FullRootRuntimeClasses, "full-root-runtime-classes", o.FullRootRuntimeClasses,
 		"RuntimeClasses, separated by commas, with which a class with fullRoot runs without a user namespace. List only "+
 			"those that keep root away from the node's kernel, such as Kata or gVisor. The admission policy must list them too.")

@@ -171,7 +171,7 @@ func (t *trial) omniaObjects(name string, classes map[string]v1alpha1.ClassRefer
 	object := func(kind string, spec fields) client.Object {
 		return &unstructured.Unstructured{Object: fields{
 			"apiVersion": omniav1alpha1.SchemeGroupVersion.String(), "kind": kind,
-			"metadata": fields{"namespace": t.namespace, "name": name}, "spec": spec,
+			"metadata": fields{"namespace": t.namespace, "name": name, "labels": fields{labelName: ownName}}, "spec": spec,
 		}}
 	}
 	var sandboxes []any

@@ -8,7 +8,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/datavolumes"
 	"github.com/altairalabs/omnia-sandboxes/internal/volumecheck"
+	"github.com/altairalabs/omnia-sandboxes/internal/volumefaults"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
@@ -47,9 +49,9 @@ func claimLabel(claim string) string {
 
 // PreferNodesOfVolumes draws a new pod to the sandboxes that have one of its claims, if only one node can mount that.
 // The scheduler would join required terms, and so ignore a pod that has only some of the claims.
-func PreferNodesOfVolumes(pod *corev1.Pod, class *v1alpha1.SandboxClassSpec, claims lifecycle.VolumeClaims) {
+func PreferNodesOfVolumes(pod *corev1.Pod, class *v1alpha1.SandboxClassSpec, claims datavolumes.Claims) {
 	const strongest = 100
-	for _, name := range lifecycle.VolumeClaimNames(class) {
+	for _, name := range datavolumes.ClaimNames(class) {
 		modes := claims.ByName[name].Spec.AccessModes
 		if slices.Contains(modes, corev1.ReadWriteMany) || slices.Contains(modes, corev1.ReadOnlyMany) {
 			continue
@@ -79,7 +81,7 @@ func ScheduleWithImageVolumes(pod *corev1.Pod, class *v1alpha1.SandboxClassSpec,
 	switch len(unable) {
 	case 0:
 	case len(nodes):
-		return lifecycle.NoImageVolumes(class.Volumes[i].Name)
+		return volumefaults.NoImageVolumes(class.Volumes[i].Name)
 	default:
 		requireNodes(&pod.Spec, corev1.NodeSelectorOpNotIn, unable)
 	}

@@ -16,6 +16,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/datavolumes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
@@ -86,7 +87,7 @@ func NodeOf(node *corev1.Node) Node {
 // NFS, which cannot be mounted with mapped owners.
 func MayHaveUserNamespace(class *v1alpha1.SandboxClassSpec) bool {
 	hasWorkspace := class.Filesystem != nil && class.Filesystem.Workspace != nil
-	hasClaim := hasWorkspace || len(lifecycle.VolumeClaimNames(class)) > 0
+	hasClaim := hasWorkspace || len(datavolumes.ClaimNames(class)) > 0
 	return class.RuntimeClassName == nil && !hasClaim && class.GPUCount() == 0
 }
 

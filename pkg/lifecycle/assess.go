@@ -64,6 +64,20 @@ func UserNamespaceFails(why string) Obstacle {
 		"the class runs as root, which needs a user namespace: enable user namespaces, or drop the class's user. " + why}
 }
 
+// VolumeNotAllowed means that a Sandbox may no longer have one of its data volumes. An empty refusal is no obstacle.
+func VolumeNotAllowed(refusal string) Obstacle {
+	if refusal == "" {
+		return Obstacle{}
+	}
+	return Obstacle{v1alpha1.ReasonVolumeNotAllowed, refusal}
+}
+
+// VolumeUnusable means that a data volume fails the Sandbox.
+func VolumeUnusable(why string) Obstacle { return Obstacle{v1alpha1.ReasonVolumeUnusable, why} }
+
+// WaitingForVolume means that a pod starts once it can have a data volume.
+func WaitingForVolume(why string) Obstacle { return Obstacle{v1alpha1.ReasonWaitingForVolume, why} }
+
 // ProbingNodes means that the pod is created once a probe has found out whether its nodes can give it a user namespace.
 func ProbingNodes() Obstacle { return Obstacle{v1alpha1.ReasonCreating, CreatingMessage} }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/datavolumes"
 )
 
 // sizeChoice is a limit that a request has chosen.
@@ -92,13 +93,11 @@ func notPermitted(class *v1alpha1.SandboxClassSpec, request Request) string {
 				"allowedSettings.%s", choice.setting, &choice.asked, name, &choice.largest, choice.maxField)
 		}
 	}
-	if why := cmp.Or(volumesNotPermitted(class, request), gpusNotPermitted(class, request)); why != "" {
-		return why
-	}
-	if settings.Group != nil {
+	why := cmp.Or(datavolumes.NotPermitted(class, name, settings.Volumes), gpusNotPermitted(class, request))
+	if why == "" && settings.Group != nil {
 		return groupNotPermitted(name, class)
 	}
-	return ""
+	return why
 }
 
 // WithSettings returns the class as a Sandbox with these settings has it. It does not check that they are allowed. The
@@ -127,7 +126,7 @@ func WithSettings(class *v1alpha1.SandboxClassSpec, settings v1alpha1.SandboxSet
 	if settings.SharedMemory != nil {
 		out.Filesystem = withSharedMemory(out.Filesystem, *settings.SharedMemory)
 	}
-	out.Volumes = mountedVolumes(class.Volumes, settings.Volumes)
+	out.Volumes = datavolumes.Mounted(class.Volumes, settings.Volumes)
 	if class.GPUs != nil && settings.GPUs > 0 {
 		giveGPUs(&out, settings.GPUs)
 	}

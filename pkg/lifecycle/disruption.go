@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/datavolumes"
 )
 
 // controller/sandboxes records a disruption in the Sandbox, and the claim gets a copy before it is Bound again. Whoever tells the agent
@@ -20,7 +21,7 @@ const maxDisruptionMessage = 2048
 
 // WorkspaceFolders returns the folders whose files outlive a Sandbox's pod.
 func WorkspaceFolders(s *v1alpha1.Sandbox) []string {
-	return append(workspaceFolders(&s.Spec.Class), writableVolumeFolders(&s.Spec.Class)...)
+	return append(workspaceFolders(&s.Spec.Class), datavolumes.WritableFolders(&s.Spec.Class)...)
 }
 
 func workspaceFolders(class *v1alpha1.SandboxClassSpec) []string {
@@ -36,9 +37,9 @@ func mountedFolders(claim *v1alpha1.SandboxClaim, class *v1alpha1.SandboxClassSp
 	case class == nil:
 		return nil
 	case claim.Spec.Mounted().Role == v1alpha1.MountRoleScratch:
-		return writableVolumeFolders(class)
+		return datavolumes.WritableFolders(class)
 	}
-	return append(workspaceFolders(class), writableVolumeFolders(class)...)
+	return append(workspaceFolders(class), datavolumes.WritableFolders(class)...)
 }
 
 // Suspended describes the suspension of a claim's Sandbox.

@@ -4,7 +4,7 @@
 // Its files, by subject:
 //
 //   - Acquire: acquire.go, admission.go, sessionlimits.go, wait.go, answercache.go, toolregistry.go, enrolment.go
-//   - The spec of a Sandbox: resolve.go, settings.go, choices.go, fullroot.go
+//   - The spec of a Sandbox: resolve.go, settings.go, choices.go, fullroot.go, gpus.go
 //   - Capacity: places.go, settled.go
 //   - Pools: pools.go, poolshares.go, poolcontents.go, free.go
 //   - Reused pods: reusedpods.go, otherimages.go

@@ -40,6 +40,7 @@ func WaitingForGPU(class *v1alpha1.SandboxClassSpec, pod PodObserved) Obstacle {
 	if class.GPUCount() == 0 || !mentions(pod.Unschedulable, "Insufficient "+string(class.GPUs.Resource)) {
 		return Obstacle{}
 	}
-	return Obstacle{v1alpha1.ReasonWaitingForGPU, fmt.Sprintf("it waits for a GPU, because no node has %d of %s free: %s",
+	return Obstacle{v1alpha1.ReasonWaitingForGPU, fmt.Sprintf(
+		"it waits for a GPU, because no node that could take it has %d of %s free: %s",
 		class.GPUCount(), class.GPUs.Resource, pod.Unschedulable)}
 }

@@ -113,6 +113,11 @@ func groupNotPermitted(name string, class *v1alpha1.SandboxClassSpec) string {
 	return ""
 }
 
+// blockingReasons are those of a member that may be waiting for what a member of another group holds.
+var blockingReasons = []string{
+	v1alpha1.ReasonUnschedulable, v1alpha1.ReasonPodRefused, v1alpha1.ReasonWaitingForGPU, v1alpha1.ReasonWaitingForVolume,
+}
+
 // Expire is the package's Expire for a claim with settings.group. Its Sandbox may be nil.
 func (g Group) Expire(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, runtime *omniav1alpha1.AgentRuntime,
 	now time.Time) (Expiry, time.Duration) {
@@ -123,8 +128,7 @@ func (g Group) Expire(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, runtime
 		return Expiry{Delete: true, Cause: ExpiredGroup}, 0
 	}
 	expiry, after := Expire(g.withSharedUse(claim), runtime, now)
-	blocked := isPendingFor(claim, v1alpha1.ReasonUnschedulable) || isPendingFor(claim, v1alpha1.ReasonPodRefused) ||
-		isPendingFor(claim, v1alpha1.ReasonWaitingForGPU)
+	blocked := slices.ContainsFunc(blockingReasons, func(reason string) bool { return isPendingFor(claim, reason) })
 	if !blocked || claim.Status.BoundAt != nil || s == nil {
 		return expiry, after
 	}

@@ -11,6 +11,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/datavolumes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
@@ -43,7 +44,7 @@ type Places struct {
 	// Storage is the namespace's workspace volume. It matters only if a pool or an Unbound claim has a class with a workspace.
 	Storage Storage
 	// VolumeClaims has the claims of the data volumes in Classes, and of those in the free Sandboxes.
-	VolumeClaims VolumeClaims
+	VolumeClaims datavolumes.Claims
 	// Projects are those of the namespace. They matter only if the request of an Unbound claim NeedsProjects.
 	Projects Projects
 	// OfNamespace are the claims of all runtimes in the namespace. They matter only if an Unbound claim MayBeNested.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/datavolumes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
@@ -65,7 +66,8 @@ func Resolve(class *v1alpha1.SandboxClassSpec, request Request, env Environment)
 		return nil, failed(v1alpha1.ReasonSettingNotPermitted, why)
 	}
 	class = WithSettings(class, request.Settings)
-	if request.ForBuild { // its steps would change a volume, and its template would lack what they write there
+	// A build names no volumes. Its steps would change one, and its template would lack what they write there.
+	if request.ForBuild && len(request.Settings.Volumes) == 0 {
 		class.Volumes = nil
 	}
 	spec := baseSpec(class, request, env)
@@ -97,7 +99,7 @@ func PlanOf(spec *v1alpha1.SandboxSpec) *v1alpha1.SandboxPlan {
 	plan := &v1alpha1.SandboxPlan{
 		Image: class.Image, Resources: *class.Resources.DeepCopy(), FullRoot: class.FullRoot,
 		Evaluations: class.Evaluations, User: userOf(class), WorkingDir: class.WorkingDir,
-		TransparentNetwork: spec.Class.HasTransparentNetwork(), Volumes: VolumeMounts(class),
+		TransparentNetwork: spec.Class.HasTransparentNetwork(), Volumes: datavolumes.Mounts(class),
 	}
 	if class.GPUs != nil {
 		plan.MaxGPUs = class.GPUs.Max

@@ -61,9 +61,14 @@ func LacksCapacity(s *v1alpha1.Sandbox) bool {
 
 func reportsNoCapacity(conditions []metav1.Condition) bool {
 	ready := v1alpha1.ReadyCondition(conditions)
-	waits := ready.Reason == v1alpha1.ReasonUnschedulable || ready.Reason == v1alpha1.ReasonPodRefused
 	// Only the words of the scheduler and the quota set these causes apart.
-	return waits && mentions(ready.Message, "Insufficient ", "Too many pods", "exceeded quota")
+	switch ready.Reason {
+	case v1alpha1.ReasonUnschedulable, v1alpha1.ReasonPodRefused, v1alpha1.ReasonWaitingForVolume:
+		return mentions(ready.Message, "Insufficient ", "Too many pods", "exceeded quota")
+	case v1alpha1.ReasonWaitingForGPU: // no reused pod holds a GPU
+		return mentions(ready.Message, "Insufficient cpu", "Insufficient memory", "Insufficient ephemeral", "Too many pods")
+	}
+	return false
 }
 
 func wasUsed(s *v1alpha1.Sandbox) bool { return s.Spec.Reuses > 0 }

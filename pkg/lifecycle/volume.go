@@ -14,7 +14,7 @@ import (
 )
 
 // VolumeName is the name that Omnia gives the PersistentVolumeClaim of a namespace's workspace content.
-func VolumeName(namespace string) string { return "workspace-" + namespace + "-content" }
+func VolumeName(namespace string) string { return v1alpha1.WorkspaceClaimName(namespace) }
 
 // StorageFacts is what decides whether a namespace has a workspace volume.
 type StorageFacts struct {

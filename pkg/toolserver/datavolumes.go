@@ -18,20 +18,21 @@ func (o Options) checkDataVolumes() error {
 	if err != nil {
 		return err
 	}
-	var user *users.User
-	if o.FullRoot {
-		user = imageUsers.Expect(o.User, o.UID)
-		if err := user.Check(); err != nil {
-			return err
-		}
-	}
 	container := volumecheck.Container{
 		MountPoints: points,
 		OwnFolders:  slices.Concat([]string{toolsPath, "/etc", "/run", "/tmp"}, o.ReuseVolumes, o.SnapshotVolumes),
-		MayWrite: func(folder string) bool {
-			defer user.Assume()()
-			return filesystem.Writable(folder) && filesystem.Searchable(folder)
-		},
+	}
+	var commandUser *users.User // nil is the tool server's own
+	if o.FullRoot {
+		commandUser = imageUsers.Expect(o.User, o.UID)
+		if err := commandUser.Check(); err != nil {
+			return err
+		}
+		container.Home = "/home/" + commandUser.Name
+	}
+	container.MayWrite = func(folder string) bool {
+		defer commandUser.Assume()()
+		return filesystem.Writable(folder) && filesystem.Searchable(folder)
 	}
 	return container.Check(o.DataVolumes)
 }

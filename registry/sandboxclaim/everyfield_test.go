@@ -58,7 +58,7 @@ func fill(v reflect.Value) {
 var fieldSamples = map[string]any{
 	"Image": "example.com/filled", "Memory": new(resource.MustParse("1Gi")), "Disk": new(resource.MustParse("2Gi")),
 	"SharedMemory": new(resource.MustParse("128Mi")), "Hosts": &sandbox.AllowedHosts{},
-	"Group": groupOf("default"),
+	"Group": groupOf("default"), "Volumes": []sandbox.VolumeMount{{Name: "files", MountPath: "/files", Access: "ReadOnly"}},
 }
 
 func fillField(of reflect.Value, field reflect.StructField) {
@@ -91,6 +91,8 @@ func newPermissiveWorld(t *testing.T) *world {
 	w := newWorld(t, 10)
 	class := &v1alpha1.SandboxClassSpec{Image: image, ToolServer: &v1alpha1.ToolServer{PublicPreviews: true}, Snapshots: true}
 	class.FullRoot = true
+	class.Volumes = []v1alpha1.DataVolume{{Name: "files", Image: image, MountPath: "/data", Optional: true}}
+	class.GPUs = &v1alpha1.ClassGPUs{Resource: "example.com/gpu", Max: 1}
 	w.labelNamespace(allowsFullRoot)
 	class.AllowedSettings = &v1alpha1.AllowedSettings{
 		Images: []string{"example.com"}, MaxCPU: new(resource.MustParse("4")),

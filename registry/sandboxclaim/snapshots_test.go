@@ -314,6 +314,7 @@ func TestAFreeSandbox_IsTakenForASnapshot_ButTheClaimWaitsForTheRestore(t *testi
 		spec.Class.FullRoot = true
 		spec.Class.Snapshots = true
 		spec.Class.ToolServer = &sandbox.ToolServer{PublicPreviews: true}
+		spec.Class.GPUs = &sandbox.ClassGPUs{Resource: "example.com/gpu", Max: 1}
 	})
 	class, _, _ := w.config.Classes(t.Context(), namespace, v1alpha1.ClassReference{}, txn.FromStore)
 	v1alpha1.SetDefaults_SandboxClassSpec(class)

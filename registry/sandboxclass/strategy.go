@@ -59,11 +59,14 @@ func (strategy) WarningsOnCreate(_ context.Context, obj runtime.Object) []string
 	class := v1alpha1.SandboxClassSpec{
 		TransparentNetwork: spec.TransparentNetwork, FullRoot: spec.FullRoot, RuntimeClassName: spec.RuntimeClassName,
 	}
+	if class.RuntimeClassName == nil && spec.GPUs != nil && spec.GPUs.RuntimeClassName != "" {
+		class.RuntimeClassName = &spec.GPUs.RuntimeClassName
+	}
 	if class.TransparentNetwork == class.HasTransparentNetwork() {
 		return nil
 	}
-	return []string{"spec.transparentNetwork has no effect, because a pod with a RuntimeClass needs fullRoot to run " +
-		"a name server: its sandboxes keep the proxy variables"}
+	return []string{"spec.transparentNetwork has no effect on a pod with a RuntimeClass, which needs fullRoot to run " +
+		"a name server: such sandboxes keep the proxy variables"}
 }
 
 func (s strategy) WarningsOnUpdate(ctx context.Context, obj, _ runtime.Object) []string {

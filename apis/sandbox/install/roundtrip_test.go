@@ -63,6 +63,10 @@ func defaulted(serializer.CodecFactory) []any {
 			c.FillNoCustom(v)
 			v.Medium = []sandbox.ScratchMedium{sandbox.ScratchMediumDisk, sandbox.ScratchMediumMemory}[c.Intn(2)]
 		},
+		func(v *sandbox.DataVolume, c randfill.Continue) {
+			c.FillNoCustom(v)
+			v.Access = []sandbox.MountAccess{sandbox.MountReadWrite, sandbox.MountReadOnly}[c.Intn(2)]
+		},
 		func(m *sandbox.ClassMount, c randfill.Continue) {
 			c.FillNoCustom(m)
 			m.Access = []sandbox.MountAccess{sandbox.MountReadWrite, sandbox.MountReadOnly}[c.Intn(2)]

@@ -14,6 +14,9 @@ var reservedFolders = []string{
 	"/var/lib/ca-certificates", "/var/run",
 }
 
+// WorkspaceClaimName returns the name that Omnia gives the PersistentVolumeClaim of a namespace's workspace content.
+func WorkspaceClaimName(namespace string) string { return "workspace-" + namespace + "-content" }
+
 // Writable reports whether sandboxes may write to the volume.
 func (v DataVolume) Writable() bool { return v.Access == MountReadWrite }
 

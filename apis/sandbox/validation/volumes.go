@@ -23,6 +23,9 @@ func validateDataVolumes(spec *sandbox.SandboxClassSpec, at *field.Path) (errs f
 	if class.ToolServer == nil {
 		errs = append(errs, field.Forbidden(at, "need toolServer, which checks them: add toolServer: {}, or drop volumes"))
 	}
+	if class.Enrolment != nil {
+		errs = append(errs, field.Forbidden(at, "an enrolment has no volumes: use a separate class for enrolments"))
+	}
 	for i := range class.Volumes {
 		errs = append(errs, ValidateDataVolume(class, i, at.Index(i))...)
 	}

@@ -72,6 +72,14 @@ export type Settings = {
      */
     sharedMemory?: string | number | undefined;
     /**
+     * It chooses among the class's volumes, each as NAME[:PATH][:ro].
+     */
+    volumes?: readonly string[] | undefined;
+    /**
+     * A number of GPUs, if the class allows that.
+     */
+    gpus?: number | undefined;
+    /**
      * false gives up the network of the class.
      */
     network?: boolean | undefined;

@@ -13,6 +13,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/datavolumes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/classes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
@@ -89,12 +90,12 @@ func (r *Reconciler) gatherForNewSandboxes(ctx context.Context, namespace string
 func claimNames(places *lifecycle.Places) (names []string) {
 	for _, class := range places.Classes {
 		if class != nil {
-			names = append(names, lifecycle.VolumeClaimNames(class)...)
+			names = append(names, datavolumes.ClaimNames(class)...)
 		}
 	}
 	for _, s := range places.Sandboxes {
 		if lifecycle.IsFree(s) {
-			names = append(names, lifecycle.VolumeClaimNames(&s.Spec.Class)...)
+			names = append(names, datavolumes.ClaimNames(&s.Spec.Class)...)
 		}
 	}
 	return names

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/datavolumes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
@@ -78,8 +79,8 @@ func Ensure(ctx context.Context, in setup.Clusters, namespace string) (lifecycle
 // ReadClaims reads what decides whether these PersistentVolumeClaims may be data volumes. Without names, it reads
 // nothing.
 func ReadClaims(ctx context.Context, in setup.Clusters, from client.Reader, namespace string,
-	names []string) (lifecycle.VolumeClaims, error) {
-	claims := lifecycle.VolumeClaims{Namespace: namespace}
+	names []string) (datavolumes.Claims, error) {
+	claims := datavolumes.Claims{Namespace: namespace}
 	if len(names) == 0 {
 		return claims, nil
 	}

@@ -66,7 +66,6 @@ func TestCreate_AsksForTheSize(t *testing.T) {
 
 func TestCreate_RefusesWhatItCannotHonourBeforeItAcquires(t *testing.T) {
 	for body, message := range map[string]string{
-		`{"volumeMounts": [{"path": "/data"}]}`: "volumeMounts",
 		`{"iam": {"tokens": {}}}`:               "iam",
 		`{"mcp": {"any": {}}}`:                  "MCP gateway",
 		`{"network": {"maskRequestHost": "a"}}`: "network.maskRequestHost",

@@ -196,7 +196,7 @@ func TestRoutes_UnsupportedOnesNameAnAlternative(t *testing.T) {
 	for route, alternative := range map[string]string{
 		"GET /templates/any":        "list the templates",
 		"GET /templates/any/builds": "list the templates",
-		"POST /volumes":             "workspace",
+		"POST /volumes":             "init --volume",
 		"GET /secrets":              "Connection",
 		"GET /v2/unknown":           "not supported",
 	} {

@@ -7,6 +7,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/datavolumes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
@@ -34,7 +35,7 @@ func infoOf(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) *v1alpha1.Sandbox
 	info.FullRoot = class.FullRoot
 	info.Snapshots = class.Snapshots
 	info.User = class.UserName()
-	info.Volumes = lifecycle.VolumeMounts(class)
+	info.Volumes = datavolumes.Mounts(class)
 	if class.ToolServer != nil {
 		info.PreviewAddress = class.ToolServer.PreviewAddress
 	}

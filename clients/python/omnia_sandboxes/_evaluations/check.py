@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import partial
-from pathlib import PurePosixPath
 from typing import Any
 
 from .. import _group, _settings
 from .._blocking import in_thread
 from .._errors import BuildFailed, SandboxError
 from . import compose, harness
-from .container import ALL_GPUS, Container, Image, Recipe
+from .container import ALL_GPUS, Container, Image, Pairs, Recipe
 from .differences import Difference, Policy, some
 from .registry import Registries, Unreadable
 from .shared import Shared
@@ -45,6 +44,8 @@ class Checked:
     full_root: bool
     docker_defaults: bool
     others: tuple[Checked, ...] = ()
+    # The path and the access of each volume that the class mounts.
+    class_volumes: Pairs = ()
 
     @property
     def services(self) -> tuple[Checked, ...]:
@@ -88,7 +89,6 @@ class Checker:
         if asked.gpus == ALL_GPUS:  # For a class without GPUs, the next call has the server's refusal.
             asked = replace(asked, gpus=(await self._plan(replace(asked, gpus=0), None)).get("maxGPUs", 1))
         plan = await self._plan(asked, None)
-        _check_volumes(asked, plan)
         for hosts in asked.allow_lists:
             await self._answers.get(("hosts", hosts), partial(self._run.plan, {"hosts": _settings.host_list(hosts)}))
         docker_defaults = not asked.native and (in_group or self.policy.strict or plan.get("evaluations", False))
@@ -111,7 +111,8 @@ class Checker:
             message = f"the Dockerfile's USER {container.user} has a variable: write the user's name"
             raise SandboxError(message, "Configuration")
         container = replace(container, differences=() if asked.native else tuple(found))
-        return Checked(container, image, plan.get("fullRoot", False), docker_defaults)
+        volumes = tuple((mount["mountPath"], mount["access"]) for mount in plan.get("volumes", ()))
+        return Checked(container, image, plan.get("fullRoot", False), docker_defaults, class_volumes=volumes)
 
     async def _with_image(
         self,
@@ -205,16 +206,6 @@ def _as_written(asked: Container, found: list[Difference]) -> Container:
         found.append(Difference("defaults", f"{asked.image} is pulled, and Docker would build it"))
         return replace(asked, build=None)
     return asked
-
-
-def _check_volumes(asked: Container, plan: Plan) -> None:
-    """A task's volume is emptied or filled at the start, which must not happen to one that sandboxes share."""
-    for mount in plan.get("volumes", ()):
-        shared = PurePosixPath(mount["mountPath"])
-        for own in (PurePosixPath(volume.target) for volume in asked.volumes):
-            if own.is_relative_to(shared) or shared.is_relative_to(own):
-                message = f"the task's volume at {own} overlaps the class's volume {mount['name']}: move one of them"
-                raise SandboxError(message, "Configuration")
 
 
 def _of_class(asked: Container, plan: Plan) -> Iterator[Difference]:

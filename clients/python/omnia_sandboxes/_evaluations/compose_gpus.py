@@ -40,7 +40,9 @@ def _only_gpu(entry: object) -> Mapping[str, Any]:
     is_cdi = device.get("driver") == "cdi"
     if is_cdi and ids and all(each.startswith(_CDI_PREFIX) for each in ids):
         return {"device_ids": [each.removeprefix(_CDI_PREFIX) for each in ids]}
-    if not is_cdi and (device.get("driver") == "nvidia" or "gpu" in as_list("capabilities", device.get("capabilities"))):
+    if not is_cdi and (
+        device.get("driver") == "nvidia" or "gpu" in as_list("capabilities", device.get("capabilities"))
+    ):
         return device
     raise ValueError(f"{_RESERVATIONS} has a device that is not supported (a sandbox can have only GPUs)")
 

@@ -48,7 +48,9 @@ KINDS = {
     "ulimits": Kind(True, "Raise the limits of the nodes' container runtime."),
     "cpuset": Kind(True, "Set cpus instead, or use nodes with these CPUs and an image with taskset."),
     "gpu-model": Kind(True, "Give the class a nodeSelector for nodes with that model, and then accept this."),
-    "class-volumes": Kind(True, "Make the class's volumes optional, or accept this if the tasks are meant to have them."),
+    "class-volumes": Kind(
+        True, "Make the class's volumes optional, or accept this if the tasks are meant to have them."
+    ),
     "dns-port": Kind(True, "Have the server bind particular addresses, and then accept this."),
     "shared-localhost": Kind(True, "Accept this if the services call each other by name."),
     "unchecked": Kind(True, "Check that the class exists, and upgrade the server, the gateway and the plugin."),

@@ -34,6 +34,11 @@ WRITE_HOSTS = """echo "$1" >/etc/hosts && printf '%s\\n' "$NO_PROXY" "$no_proxy"
 # Prints the host name, and then /etc/hosts.
 READ_HOSTS = "cat /proc/sys/kernel/hostname /etc/hosts"
 
+# Prints each path without its links, even if it does not exist.
+RESOLVE = """for path; do rest=
+until cd -P "$path" 2>/dev/null; do rest=/${path##*/}$rest; path=${path%/*}; path=${path:-/}; done
+printf '%s\\0' "$PWD$rest"; done"""
+
 # Empties the folder $1, and gives it the owner $2 and the mode $3. Mounts below it stay.
 EMPTY_FOLDER = """[ -d "$1" ] || { mkdir -p "$1" && chmod 1777 "$1"; } || exit
 command -v find >/dev/null || exit

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import posixpath
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 from typing import Protocol, TypeVar
 
 from .._asyncio import AsyncSandbox
@@ -51,6 +52,7 @@ class Start:
     async def prepare(self) -> Container:
         """Returns the container with the variables for its commands, and the differences that only a sandbox shows."""
         asked, files = self.asked, self._sandbox.files
+        await self.spare_class_volumes(asked.working_dir, [volume.target for volume in asked.volumes])
         await self._provide_volumes()
         if asked.working_dir:
             owner = self.root if self._checked.docker_defaults else None
@@ -72,6 +74,22 @@ class Start:
         if self._checked.full_root and not asked.native:
             await self._check_ids()
         return replace(asked, env=tuple(self._env.items()), differences=(*asked.differences, *self._found))
+
+    async def spare_class_volumes(self, working_dir: str | None, targets: Sequence[str] = ()) -> None:
+        """Refuses folders that the start fills or empties, if that would change a volume which sandboxes share."""
+        paths = [*targets, *filter(None, [working_dir])]
+        if not self._checked.class_volumes or not paths:
+            return
+        found = await self._require("a class with volumes", shell.RESOLVE, *(posixpath.join("/", p) for p in paths))
+        for path, resolved in zip(paths, found.stdout.split("\0")):
+            own = PurePosixPath("/", resolved.lstrip("/"))
+            for shared, access in self._checked.class_volumes:
+                is_inside = own.is_relative_to(shared)
+                hides = PurePosixPath(shared).is_relative_to(own)
+                overlaps = (is_inside or hides) if path in targets else (is_inside and access == "ReadWrite")
+                if overlaps:
+                    message = f"the task's {path} overlaps the class's volume at {shared}: move one of them"
+                    raise SandboxError(message, "Configuration")
 
     async def launch(self, patient: bool) -> AsyncCommandHandle | None:
         """Starts the container's command, if it has one."""

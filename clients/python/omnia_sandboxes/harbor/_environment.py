@@ -228,6 +228,7 @@ class OmniaEnvironment(BaseEnvironment):
                 await self._report(*container.differences)
                 self._run.checker.policy.enforce(container.differences)
         if workdir := self.task_env_config.workdir:
+            await starts[0].spare_class_volumes(workdir)
             await self._repeat(lambda sandbox: sandbox.files.make_dir(workdir, user=ROOT))
         async with self._call():
             self._services = await start_all(starts, self._run.start_seconds, watch=checked.docker_defaults)

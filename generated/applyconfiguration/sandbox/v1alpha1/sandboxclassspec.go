@@ -71,7 +71,7 @@ type SandboxClassSpecApplyConfiguration struct {
 	// gateway-only.invalid.
 	GatewayOnly *bool `json:"gatewayOnly,omitempty"`
 	// reuse keeps a pod when its claim ends, and gives it to a later claim of the same AgentRuntime with a new
-	// container and empty volumes. It requires gatewayOnly and toolServer, and rules out filesystem.workspace,
+	// container and empty scratch volumes. It requires gatewayOnly and toolServer, and rules out filesystem.workspace,
 	// readiness and further ports. A sandbox with a browser session is never reused. With root, a free pod can also
 	// take another image.
 	Reuse *bool `json:"reuse,omitempty"`

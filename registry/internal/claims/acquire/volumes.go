@@ -8,7 +8,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/datavolumes"
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
@@ -19,16 +19,17 @@ type VolumeClaimFinder = func(ctx context.Context, namespace, name string, live 
 // checkVolumes refuses a new claim whose Sandbox may not have its data volumes. A refusal by the cache is never the
 // answer, because the call then checks again with txn.FromStore.
 func (a *acquisition) checkVolumes(ctx context.Context, class *v1alpha1.SandboxClassSpec, version string) error {
-	names := lifecycle.VolumeClaimNames(class)
+	names := datavolumes.ClaimNames(class)
 	if len(names) == 0 {
 		return nil
 	}
-	claims := lifecycle.VolumeClaims{
+	claims := datavolumes.Claims{
 		Namespace: a.req.namespace, NamespaceLabels: a.namespaceLabels(),
 		ByName: map[string]*corev1.PersistentVolumeClaim{},
 	}
 	for _, name := range names {
-		switch claim, err := a.volumeClaims(ctx, a.req.namespace, name, version == txn.FromStore); {
+		claim, err := a.volumeClaims(ctx, a.req.namespace, name, version == txn.FromStore)
+		switch {
 		case err == nil:
 			claims.ByName[name] = claim
 		case !apierrors.IsNotFound(err):

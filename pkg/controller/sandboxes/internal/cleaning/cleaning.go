@@ -84,7 +84,7 @@ func (r *Step) whyNotReusable(ctx context.Context, s *v1alpha1.Sandbox, claim cl
 	pod := &corev1.Pod{}
 	obstacle, err := pods.CheckFullRoot(ctx, r.Clusters, s)
 	claims, claimsErr := pods.VolumeClaims(ctx, r.Clusters, r.Host, s)
-	obstacle = cmp.Or(obstacle, claims.Obstacle(&s.Spec.Class))
+	obstacle = cmp.Or(obstacle, lifecycle.VolumeNotAllowed(claims.Refusal(&s.Spec.Class)))
 	switch err := cmp.Or(err, claimsErr, client.IgnoreNotFound(r.Host.Live.Get(ctx, step.PodKey(s), pod))); {
 	case err != nil:
 		return &reuse.Discard{Reason: reuse.Unavailable, Message: err.Error()}

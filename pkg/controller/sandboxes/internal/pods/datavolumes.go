@@ -7,6 +7,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/datavolumes"
+	"github.com/altairalabs/omnia-sandboxes/internal/volumefaults"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes/internal/step"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/volumes"
@@ -16,8 +18,8 @@ import (
 
 // VolumeClaims reads the claims of a Sandbox's data volumes.
 func VolumeClaims(ctx context.Context, c *setup.Clusters, from client.Reader,
-	s *v1alpha1.Sandbox) (lifecycle.VolumeClaims, error) {
-	return volumes.ReadClaims(ctx, *c, from, s.Namespace, lifecycle.VolumeClaimNames(&s.Spec.Class))
+	s *v1alpha1.Sandbox) (datavolumes.Claims, error) {
+	return volumes.ReadClaims(ctx, *c, from, s.Namespace, datavolumes.ClaimNames(&s.Spec.Class))
 }
 
 // scheduleWithVolumes leads a new pod to the nodes that can mount its data volumes. It reads their claims live, so that
@@ -28,7 +30,7 @@ func (r *Step) scheduleWithVolumes(ctx context.Context, s *v1alpha1.Sandbox, pod
 		return lifecycle.Obstacle{}, nil
 	}
 	claims, err := VolumeClaims(ctx, r.Clusters, r.Host.Live, s)
-	if obstacle := claims.Obstacle(class); err != nil || obstacle.Exists() {
+	if obstacle := lifecycle.VolumeNotAllowed(claims.Refusal(class)); err != nil || obstacle.Exists() {
 		return obstacle, err
 	}
 	hostobjects.PreferNodesOfVolumes(pod, class, claims)
@@ -43,16 +45,17 @@ func (r *Step) volumeObstacle(ctx context.Context, w *step.Work) (lifecycle.Obst
 		return lifecycle.Obstacle{}, nil
 	}
 	claims, err := VolumeClaims(ctx, r.Clusters, r.Host, s)
-	facts := lifecycle.VolumeFacts{Class: &s.Spec.Class, Claims: claims, Pod: w.Seen.Pod}
+	facts := volumefaults.Facts{Class: &s.Spec.Class, Claims: claims, Pod: w.Seen.Pod}
 	switch failure := facts.Failure(); {
 	case err != nil, failure.Exists():
 		return failure, err
-	case w.Seen.Starting && facts.Pod.Unschedulable == "", pod.Status.Phase != corev1.PodPending:
+	case len(claims.ByName) == 0, w.Seen.Starting && facts.Pod.Unschedulable == "", pod.Status.Phase == corev1.PodRunning:
 		return lifecycle.Obstacle{}, nil
-	case pod.Spec.NodeName == "":
-		return facts.Unscheduled(), nil
 	}
 	w.RequeueIn(setup.Recheck)
+	if pod.Spec.NodeName == "" {
+		return facts.Unscheduled(), nil
+	}
 	events := r.PodEvents(ctx, pod.Namespace, client.MatchingFields{"involvedObject.uid": string(pod.UID)})
 	return facts.Unmounted(events), nil
 }

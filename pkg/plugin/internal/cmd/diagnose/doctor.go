@@ -37,7 +37,8 @@ func NewDoctorCommand(f *cli.Factory) *cobra.Command {
 		Args:  cli.Arguments(0, 0),
 		Long: "Before the installation, doctor changes nothing, " +
 			"and prints the chart values that this cluster needs.\n" +
-			"Afterwards it runs sandboxes in a temporary namespace. It needs a cluster administrator's rights.",
+			"Afterwards it runs sandboxes in a temporary namespace, and beside each class with volumes to mount them.\n" +
+			"It needs a cluster administrator's rights.",
 		Example: "  kubectl sandbox doctor\n  kubectl sandbox doctor -o json | jq .values >values.json",
 		RunE:    f.Connected(&o.cluster, o.run),
 	}

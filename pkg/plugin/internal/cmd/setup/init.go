@@ -158,7 +158,7 @@ func NewInitCommand(f *cli.Factory) *cobra.Command {
 			"Its changes reach the project only when somebody approves them, .gitignore applies, "+
 			"and text files are merged")
 	o.Allowed.addFlags(cmd.Flags())
-	o.volumeOptions.addFlags(cmd.Flags())
+	o.addVolumeFlags(cmd.Flags())
 	o.addEvaluationsFlags(cmd.Flags())
 	cmd.Flags().BoolVar(&o.E2B, "e2b", false, "Match what code written for E2B expects: "+
 		"the user is named user, and a pause keeps its home directory /home/user. "+

@@ -19,7 +19,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/datavolumes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/settings"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/terminal"
 )
@@ -32,7 +32,7 @@ type volumeOptions struct {
 	NewClaims []string
 }
 
-func (v *volumeOptions) addFlags(flags *pflag.FlagSet) {
+func (v *volumeOptions) addVolumeFlags(flags *pflag.FlagSet) {
 	flags.StringArrayVar(&v.ofClaims, "volume", nil, "Mount a PersistentVolumeClaim, as `NAME[:PATH][:rw][:optional]`, "+
 		"and label it and the namespace to allow that. By default it is read-only, at /mnt/NAME, in every sandbox. "+
 		"With rw, a missing claim is created. May be repeated")
@@ -114,21 +114,25 @@ func (o *initOptions) findVolumeClaims(ctx context.Context) (missing []missingLa
 		if name == "" {
 			continue
 		}
-		if name == lifecycle.VolumeName(in) {
+		if name == v1alpha1.WorkspaceClaimName(in) {
 			return nil, errors.New("--volume names the workspace volume, which is never mounted whole: use another claim")
 		}
-		claim := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: in, Name: name}}
+		claim := &corev1.PersistentVolumeClaim{}
+		command := datavolumes.CommandToLabel(in, name, volume.Access)
 		switch err := o.cluster.Get(ctx, name, claim); {
 		case apierrors.IsNotFound(err) && volume.Writable():
 			o.NewClaims = append(o.NewClaims, name)
 		case apierrors.IsNotFound(err) && o.apply:
 			return nil, fmt.Errorf("PersistentVolumeClaim %[1]s does not exist in namespace %s: create and fill it "+
 				"first, or give --volume %[1]s:rw for a new and empty one", name, in)
-		case !lifecycle.LabelPermits(claim, volume.Access): // also if it cannot be read
+		case err == nil && claim.Labels[v1alpha1.LabelMount] == "":
 			missing = append(missing, missingLabel{
 				object: claim, name: "persistentvolumeclaim/" + name, key: v1alpha1.LabelMount,
-				value: string(volume.Access), command: lifecycle.MountLabelCommand(in, name, volume.Access),
+				value: string(volume.Access), command: command,
 			})
+		case !datavolumes.LabelPermits(claim, volume.Access): // init never changes a label that its owner has chosen
+			fmt.Fprintf(o.ErrOut, "Warning: PersistentVolumeClaim %s cannot be read, or its label does not allow %s. "+
+				"Its owner can allow that with:\n  %s\n", name, volume.Access, command)
 		}
 	}
 	if len(o.ofClaims) == 0 {
@@ -139,7 +143,7 @@ func (o *initOptions) findVolumeClaims(ctx context.Context) (missing []missingLa
 	if namespace.Labels[v1alpha1.LabelVolumes] != v1alpha1.VolumesAllowed {
 		missing = append(missing, missingLabel{
 			object: namespace, name: "namespace/" + in, key: v1alpha1.LabelVolumes, value: v1alpha1.VolumesAllowed,
-			command: lifecycle.LabelCommand(in, lifecycle.AllowVolumes),
+			command: datavolumes.CommandToAllow(in),
 		})
 	}
 	return missing, nil
