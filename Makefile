@@ -105,7 +105,7 @@ FOLDER_SUITES := $(patsubst test/suites/%/,test-%,$(sort $(dir $(wildcard test/s
 $(filter-out test-oldest-kubernetes test-services,$(FOLDER_SUITES)): test-%: test-cluster
 	$(SUITE) ./test/suites/$* $(SUITE_ARGS)
 
-test-approval test-full-root test-groups test-hosts test-images test-reuse test-smoke test-snapshots test-templates: SUITE_ARGS := -parallel=4
+test-approval test-full-root test-groups test-hosts test-images test-reuse test-smoke test-snapshots test-templates test-volumes: SUITE_ARGS := -parallel=4
 test-install: SUITE_ARGS := ./test/monitoring -p=1
 test-network: SUITE_ARGS := -parallel=3
 test-upgrade-format-%: SUITE_ARGS := -earlier
@@ -190,6 +190,8 @@ test-full-root: ## Install Debian's packages as full root, and choose a sandbox'
 test-hosts: ## Give sandboxes lists of hosts, and replace them during downloads and restarts of the proxy
 test-network: ## Run other people's network clients in sandboxes with a transparent network
 test-groups: ## Create groups of real sandboxes, and replace their members' pods
+test-volumes: ## Mount claims and images in real sandboxes, and check that nothing of ours changes them
+test-gpus: ## Hand out a device through the real kubelet, to the plugin, Harbor and Inspect AI
 test-snapshots: ## Take snapshots of real sandboxes, restore them, and fork a running PostgreSQL
 test-templates: ## Build Dockerfiles in real sandboxes, also while the server and the gateway are killed
 test-reuse: ## Hand real pods from one claim to the next, and look for what the earlier one has left

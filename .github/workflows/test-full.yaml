@@ -35,6 +35,8 @@ jobs:
           - test-e2b-python
           - test-full-root
           - test-groups
+          - test-volumes
+          - test-gpus
           - test-hosts
           - test-network
           - test-services

@@ -198,8 +198,8 @@ test("what is not supported says what to use", async () => {
   await sandbox.updateNetwork({ denyOut: ["0.0.0.0/0"] });
   await assert.rejects(sandbox.updateNetwork({ allowOut: ["example.com"] }), /kubectl sandbox allow/);
   await assert.rejects(Template.build(Template().fromImage("example.com/image"), "any"), /init --snapshots/);
-  await assert.rejects(Volume.create("any"), /workspace/);
-  await assert.rejects(Sandbox.create({ volumeMounts: { "/data": "any" } }), /workspace/);
+  await assert.rejects(Volume.create("any"), /init --volume/);
+  await assert.rejects(Sandbox.create({ volumeMounts: { "/data": "any" } }), /no such volume/);
   await assert.rejects(Sandbox.create("shell", { mcp: { any: {} } }), /MCP gateway is not supported/);
   await assert.rejects(Sandbox.create("unknown"), /unknown/);
   for (const url of [await sandbox.downloadUrl("a"), await sandbox.uploadUrl("a")]) {

@@ -114,7 +114,7 @@ func (n installed) init(ctx context.Context, runtime string, flags ...string) er
 
 // runPlugin runs kubectl sandbox in the field's namespace.
 func (n installed) runPlugin(ctx context.Context, args ...string) error {
-	args = append(args, "--namespace="+n.namespace)
+	args = append([]string{"--namespace=" + n.namespace}, args...)
 	cmd := exec.CommandContext(ctx, n.plugin, args...)
 	cmd.Env = append(os.Environ(), "KUBECONFIG="+n.Info.Kubeconfig(), "PATH="+filepath.Dir(n.Info.Bin("kubectl"))+":"+os.Getenv("PATH"))
 	if output, err := cmd.CombinedOutput(); err != nil {

@@ -243,7 +243,7 @@ REFUSED = {
     ),
     "cpu_count": (lambda sdk, _: sdk.Sandbox.create(cpu_count=8), "maxCPU"),
     "memory_mb": (lambda sdk, sandbox: sandbox.connect(on_resume={"memory_mb": 8192}), "memoryMB.*cannot be changed"),
-    "volume_mounts": (lambda sdk, _: sdk.Sandbox.create(volume_mounts={"/data": "any"}), "workspace"),
+    "volume_mounts": (lambda sdk, _: sdk.Sandbox.create(volume_mounts={"/data": "any"}), "no such volume"),
     "mcp": (lambda sdk, _: sdk.Sandbox.create("shell", mcp={"any": {}}), "MCP gateway is not supported"),
     "get_mcp_token": (lambda sdk, sandbox: sandbox.get_mcp_token(), "runs everything as user"),
     "template": (lambda sdk, _: sdk.Sandbox.create("unknown"), "unknown"),
@@ -251,7 +251,7 @@ REFUSED = {
         lambda sdk, _: sdk.Template.build(e2b.Template().from_image("example.com/image"), "any"),
         "init --snapshots",
     ),
-    "volume": (lambda sdk, _: sdk.Volume.create("any"), "workspace"),
+    "volume": (lambda sdk, _: sdk.Volume.create("any"), "init --volume"),
     "secret": (lambda sdk, _: sdk.Secret.create("any", "value"), "Connection"),
 }
 

@@ -26,6 +26,14 @@ SHOP = Path(__file__).parent.parent / "shop/docker-compose.yaml"
 
 # The package uses few of the forms that Compose allows.
 OWN_SERVICES = [
+    "gpus: all",
+    "gpus: [{count: 2}, {driver: nvidia, device_ids: ['0', '3']}]",
+    "deploy: {resources: {reservations: {devices: [{capabilities: [gpu]}]}}}",
+    "deploy: {resources: {reservations: {devices: [{driver: nvidia, count: all, capabilities: [compute]}]}}}",
+    (
+        "deploy: {resources: {reservations: {devices: "
+        "[{driver: cdi, device_ids: [nvidia.com/gpu=0], capabilities: [gpu]}]}}}"
+    ),
     "extra_hosts: ['a:127.0.0.1', 'b=::1', 'c=[::2]', 'd:::3'], shm_size: 1.5g, restart: 'on-failure:3'",
     "extra_hosts: {a: 10.0.0.1, b: ['::1', 127.0.0.2]}, shm_size: 67108864, restart: unless-stopped",
     "ulimits: {nofile: {soft: 100, hard: 200}, stack: -1}, user: '1000:50', restart: 'no'",
@@ -57,6 +65,8 @@ def their_service(config, name):
     build = service.get("build")
     hosts = [tuple(entry.split("=")) for entry in service.get("extra_hosts", []) if "=host-gateway" not in entry]
     ulimits = service.get("ulimits", {})
+    reservations = service.get("deploy", {}).get("resources", {}).get("reservations", {})
+    devices = reservations.get("devices", []) + service.get("gpus", [])
     return {
         "name": name,
         "networks": {} if alone else networks,
@@ -67,6 +77,7 @@ def their_service(config, name):
         "cpu": float(service.get("cpus") or limits.get("cpus") or 0),
         "memory": int(service.get("mem_limit") or limits.get("memory") or 0),
         "shm": int(service.get("shm_size", 0)),
+        "gpus": sum(device.get("count") or len(device["device_ids"]) for device in devices),
         "network": any(not config["networks"][each].get("internal") for each in service.get("networks", {})),
         "env": {key: value for key, value in service.get("environment", {}).items() if value is not None},
         "hosts": sorted(hosts),
@@ -98,6 +109,7 @@ def our_service(container):
         "cpu": container.cpu or 0,
         "memory": amount(container.memory) or 0,
         "shm": amount(container.shared_memory) or 0,
+        "gpus": container.gpus,
         "network": container.network,
         "env": dict(container.env),
         "hosts": sorted(container.hosts),
@@ -112,10 +124,9 @@ def load(file):
 
 
 def drop_privileges(service):
-    """Removes what asks for a GPU, a privilege or a runtime, and reports whether there was any."""
-    reservations = service.get("deploy", {}).get("resources", {}).get("reservations", {})
-    keys = ["privileged", "cap_add", "security_opt", "gpus", *["runtime"] * (service.get("runtime") != "runc")]
-    return any([reservations.pop("devices", None), *(service.pop(key, None) for key in keys)])
+    """Removes what asks for a privilege or a runtime, and reports whether there was any."""
+    keys = ["privileged", "cap_add", "security_opt", *["runtime"] * (service.get("runtime") not in ("runc", "nvidia"))]
+    return any([service.pop(key, None) for key in keys])
 
 
 @pytest.fixture(scope="module")
