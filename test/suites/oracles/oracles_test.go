@@ -19,7 +19,7 @@ func TestEvaluations_Oracles(t *testing.T) {
 	e.Needs(err)
 	t.Run("reads", func(t *testing.T) {
 		e := e.In(t) // its runtime gets only dry runs
-		e.Does("kubectl sandbox init -n $NS --apply --evaluations --internet --images $1",
+		e.Does("kubectl sandbox init -n $NS --apply --evaluations --internet --max-gpus 1 --images $1",
 			"docker.io,ghcr.io,mcr.microsoft.com,registry.rocket.chat")
 		prepare := fmt.Sprintf("export OMNIA_SANDBOX_STRICT=1 TEST_COMPOSE=%q TEST_EVALUATIONS=%q\n",
 			compose, evaluations)

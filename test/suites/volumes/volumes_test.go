@@ -1,9 +1,11 @@
 package volumes
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -36,6 +38,7 @@ func TestVolumes(t *testing.T) {
 			"reuse needs the same volumes":       reusesOnlyWithTheSameVolumes,
 			"refusals":                           namesWhatIsMissing,
 			"an evaluation":                      isSparedByEvaluations,
+			"as many as are allowed":             mountsTheMost,
 			"no user namespace":                  namesAFileSystemWithoutMappedOwners,
 		})
 	})
@@ -75,6 +78,20 @@ func staysAsItIs(e actor.Evaluator, flags string, owner int) {
 func reusesOnlyWithTheSameVolumes(e actor.Evaluator) {
 	inits(e, "--reuse --volume cache:rw:optional")
 	e.PassesUnittest("test_same_volumes")
+}
+
+// mountsTheMost has the longest names, and fails in the last volume, which has the highest exit code.
+func mountsTheMost(e actor.Evaluator) {
+	var flags, last string
+	for i := range v1alpha1.MaxVolumes {
+		last = fmt.Sprintf("v%057d", i)
+		e.DataFolder(e.T, e.NS, last)
+		flags += " --volume " + last
+	}
+	inits(e, flags+":rw")
+	assert.Contains(e.T, e.Fails("kubectl sandbox run -n $NS -- true"), "volume "+last+" is ReadWrite, but")
+	read := e.Does("kubectl sandbox run -n $NS --volume $1:ro -- sh -c 'cat /mnt/*/set/train.csv'", last)
+	assert.Equal(e.T, v1alpha1.MaxVolumes, strings.Count(read, "1,2,3"))
 }
 
 func isSparedByEvaluations(e actor.Evaluator) {

@@ -18,7 +18,7 @@ import (
 // neither. It returns the variables for the tests.
 func InitsForEvaluations(e actor.Evaluator, images string) string {
 	const script = `common=(-n $NS --apply --image $1 --images "$2/*,docker.io/library/python:3.12-bookworm")
-		kubectl sandbox init "${common[@]}" --evaluations --max-gpus 1 --allow $3 --ca-file $4
+		kubectl sandbox init "${common[@]}" --evaluations --allow $3 --ca-file $4
 		kubectl sandbox init ordinary "${common[@]}" --full-root --snapshots
 		kubectl patch -n $NS sbc my-agent-shell ordinary-shell --type=merge \
 			-p 'spec: {imagePullSecrets: [{name: pull}]}'`
