@@ -35,4 +35,4 @@ def test_a_model_is_a_difference_and_too_many_are_refused(start_job, tasks):
     assert job.wait() == 1
     assert "gpu-model (error) in model" in job.output
     assert "the task asks for H100" in job.output
-    assert "settings.gpus is 2, but class my-agent-shell allows at most 1" in job.output
+    assert "it needs 2, and the class allows 1" in job.output

@@ -35,7 +35,7 @@ def test_the_plugin_names_every_unsupported_task_before_any_trial_runs(start_job
         "privileged": "never privileged",
         "capable": "cap_add is not supported",
         "malformed": "not valid YAML",
-        "training": "has no GPUs",
+        "training": "GPUs",
         "listed": "allows example.com",
         "switching": "allows late.example.com",
         "range": "CIDR",
@@ -56,12 +56,12 @@ def test_the_plugin_names_every_unsupported_task_before_any_trial_runs(start_job
 
 
 def test_without_the_plugin_an_unsupported_task_stops_the_job_and_gets_no_score(start_job, tasks):
-    write_task(tasks / "windows", 'os = "windows"')
+    write_task(tasks / "training", "gpus = 1")
 
     job = start_job(tasks)
 
     assert job.wait() == 1
-    assert "cannot run windows, which has the operating system windows" in job.output
+    assert "cannot run training, which has GPUs" in job.output
     assert not list(job.folder.glob("*/result.json"))
 
 

@@ -85,9 +85,13 @@ class Checker:
                 raise SandboxError(f"a service could not be started as in Docker: {difference}", "Different")
         return replace(main, others=tuple(others))
 
+    async def max_gpus(self) -> int:
+        """Returns how many GPUs the class allows a sandbox."""
+        return int((await self._plan(Container(), None)).get("maxGPUs", 0))
+
     async def _check_one(self, asked: Container, in_group: bool) -> Checked:
         if asked.gpus == ALL_GPUS:  # For a class without GPUs, the next call has the server's refusal.
-            asked = replace(asked, gpus=(await self._plan(replace(asked, gpus=0), None)).get("maxGPUs", 1))
+            asked = replace(asked, gpus=await self.max_gpus() or 1)
         plan = await self._plan(asked, None)
         for hosts in asked.allow_lists:
             await self._answers.get(("hosts", hosts), partial(self._run.plan, {"hosts": _settings.host_list(hosts)}))

@@ -24,7 +24,7 @@ from .._asyncio import AsyncSandbox
 from .._errors import BuildFailed, Interrupted, SandboxError, ToolError
 from .._evaluations import harness
 from .._evaluations.check import Checked
-from .._evaluations.container import Container, Words
+from .._evaluations.container import ALL_GPUS, Container, Words
 from .._evaluations.differences import Difference
 from .._evaluations.report import CheckedRun
 from .._evaluations.services import Service, start_all
@@ -73,6 +73,7 @@ class OmniaEnvironment(BaseEnvironment):
         self._turns = Turns(self._report, lambda fault: self._faults.record(fault))
         self._starting: asyncio.Task[None] | None = None
         self._last_call_was_cancelled = False
+        self._validate_gpus(self._containers[MAIN_SERVICE])
 
     @staticmethod
     def type() -> str:
@@ -123,6 +124,15 @@ class OmniaEnvironment(BaseEnvironment):
             found.append("--extra-docker-compose (put its services into the task's compose file)")
         if found:
             raise ValueError(f"Omnia sandboxes cannot run {self.environment_name}, which has {'; '.join(found)}")
+
+    def _validate_gpus(self, main: Container) -> None:
+        """Stops the job, which would otherwise score the task as 0. The preflight has cached the class's answer."""
+        needed = max(1 if each.gpus == ALL_GPUS else each.gpus for each in (main, *main.others))
+        if needed and needed > (allowed := _blocking.wait(self._run.checker.max_gpus())):
+            raise ValueError(
+                f"Omnia sandboxes cannot run {self.environment_name}, which has GPUs (it needs {needed}, and the class "
+                f"allows {allowed}: repeat its init with --max-gpus, or leave the task out)"
+            )
 
     @functools.cached_property
     def _faults(self) -> Faults:
