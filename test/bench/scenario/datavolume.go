@@ -23,11 +23,16 @@ func (n installed) dataVolume(ctx context.Context) (report.Section, error) {
 	if err != nil {
 		return section, err
 	}
+	pools := []pool{n.initPool(), n.poolOf(runtime)}
 	fromPool := func(name, runtime string) measure.Path {
 		take := n.firstCommand(runtime, initSandbox)
 		return measure.Path{Name: name, Take: func(ctx context.Context, turn int) (time.Duration, error) {
-			err := errors.Join(n.initPool().settle(ctx, poolSize, 0), n.poolOf("data").settle(ctx, poolSize, 0), pause(ctx, time.Second))
-			if err != nil {
+			for _, each := range pools {
+				if err := each.settle(ctx, poolSize, poolSize); err != nil {
+					return 0, err
+				}
+			}
+			if err := pause(ctx, time.Second); err != nil {
 				return 0, err
 			}
 			return take(ctx, turn)
