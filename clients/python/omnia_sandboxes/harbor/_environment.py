@@ -24,7 +24,7 @@ from .._asyncio import AsyncSandbox
 from .._errors import BuildFailed, Interrupted, SandboxError, ToolError
 from .._evaluations import harness
 from .._evaluations.check import Checked
-from .._evaluations.container import ALL_GPUS, Container, Words
+from .._evaluations.container import Container, Words
 from .._evaluations.differences import Difference
 from .._evaluations.report import CheckedRun
 from .._evaluations.services import Service, start_all
@@ -36,7 +36,7 @@ from .._results import CommandResult
 from .._settings import ALL_HOSTS
 from .._transport.front import retry
 from .._transport.wait import together
-from . import _commands, _task
+from . import _commands, _gpus, _task
 from ._faults import Faults, of_trial
 from ._task import MAIN_SERVICE
 
@@ -73,7 +73,9 @@ class OmniaEnvironment(BaseEnvironment):
         self._turns = Turns(self._report, lambda fault: self._faults.record(fault))
         self._starting: asyncio.Task[None] | None = None
         self._last_call_was_cancelled = False
-        self._validate_gpus(self._containers[MAIN_SERVICE])
+        main = self._containers[MAIN_SERVICE]
+        if any(each.gpus for each in (main, *main.others)):
+            _gpus.refuse_too_many(self.environment_name, main, self._run.checker)
 
     @staticmethod
     def type() -> str:
@@ -125,15 +127,6 @@ class OmniaEnvironment(BaseEnvironment):
         if found:
             raise ValueError(f"Omnia sandboxes cannot run {self.environment_name}, which has {'; '.join(found)}")
 
-    def _validate_gpus(self, main: Container) -> None:
-        """Stops the job, which would otherwise score the task as 0. The preflight has cached the class's answer."""
-        needed = max(1 if each.gpus == ALL_GPUS else each.gpus for each in (main, *main.others))
-        if needed and needed > (allowed := _blocking.wait(self._run.checker.max_gpus())):
-            raise ValueError(
-                f"Omnia sandboxes cannot run {self.environment_name}, which has GPUs (it needs {needed}, and the class "
-                f"allows {allowed}: repeat its init with --max-gpus, or leave the task out)"
-            )
-
     @functools.cached_property
     def _faults(self) -> Faults:
         """Harbor sets context_id only after the constructor."""
@@ -175,15 +168,8 @@ class OmniaEnvironment(BaseEnvironment):
             )
         except ValueError as error:
             raise ValueError(f"Omnia sandboxes cannot run {self.environment_name}: {error}") from None
-        gpus = asked.gpus or self._effective_gpus
-        differences = asked.differences
-        if gpus and (models := self.task_env_config.gpu_types):
-            detail = f"the task asks for {' or '.join(models)}, and gets whichever model the class's nodes have"
-            differences = (*differences, Difference("gpu-model", detail))
         return replace(
-            asked,
-            gpus=gpus,
-            differences=differences,
+            _gpus.with_gpus(asked, self._effective_gpus, self.task_env_config.gpu_types),
             cpu=asked.cpu or cpus,
             memory=asked.memory or memory,
             disk=asked.disk or self._effective_storage_mb,
