@@ -73,9 +73,8 @@ class OmniaEnvironment(BaseEnvironment):
         self._turns = Turns(self._report, lambda fault: self._faults.record(fault))
         self._starting: asyncio.Task[None] | None = None
         self._last_call_was_cancelled = False
-        main = self._containers[MAIN_SERVICE]
-        if any(each.gpus for each in (main, *main.others)):
-            _gpus.refuse_too_many(self.environment_name, main, self._run.checker)
+        if needed := _gpus.needed_by(self._containers[MAIN_SERVICE]):
+            _gpus.refuse_too_many(self.environment_name, needed, self._run.checker)
 
     @staticmethod
     def type() -> str:

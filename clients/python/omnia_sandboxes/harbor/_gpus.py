@@ -20,9 +20,13 @@ def with_gpus(asked: Container, count: int, models: Sequence[str] | None) -> Con
     return replace(asked, differences=(*asked.differences, Difference("gpu-model", detail)))
 
 
-def refuse_too_many(task: str, main: Container, checker: Checker) -> None:
+def needed_by(main: Container) -> int:
+    """Returns how many GPUs the class must allow a sandbox, so that each of the task's services can start."""
+    return max(1 if each.gpus == ALL_GPUS else each.gpus for each in (main, *main.others))
+
+
+def refuse_too_many(task: str, needed: int, checker: Checker) -> None:
     """Stops the job, which would otherwise score the task as 0. The preflight has cached the class's answer."""
-    needed = max(1 if each.gpus == ALL_GPUS else each.gpus for each in (main, *main.others))
     allowed = _blocking.wait(checker.max_gpus())
     if needed > allowed:
         raise ValueError(
