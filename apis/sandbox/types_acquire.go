@@ -57,6 +57,7 @@ type SandboxSettings struct {
 	Group           *SandboxGroup
 	Volumes         []VolumeMount
 	GPUs            int32
+	Project         string
 }
 
 type Declaration struct {

@@ -66,6 +66,7 @@ type SandboxClassSpec struct {
 	Filesystem         *Filesystem
 	Volumes            []DataVolume
 	GPUs               *ClassGPUs
+	Projects           *ClassProjects
 	SuspendIdle        bool
 	Resources          corev1.ResourceRequirements
 	Trusted            bool
@@ -122,6 +123,10 @@ type VolumeMount struct {
 	Name      string
 	MountPath string
 	Access    MountAccess
+}
+
+type ClassProjects struct {
+	HomePath string
 }
 
 type ClassGPUs struct {

@@ -77,6 +77,8 @@ func ForKind(kind schema.GroupVersionKind) interface{} {
 		return &sandboxv1alpha1.ClassMountApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ClassPort"):
 		return &sandboxv1alpha1.ClassPortApplyConfiguration{}
+	case v1alpha1.SchemeGroupVersion.WithKind("ClassProjects"):
+		return &sandboxv1alpha1.ClassProjectsApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ClassReference"):
 		return &sandboxv1alpha1.ClassReferenceApplyConfiguration{}
 	case v1alpha1.SchemeGroupVersion.WithKind("ClassSession"):

@@ -61,6 +61,7 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.ClassGPUs{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassGPUs(ref),
 		v1alpha1.ClassMount{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassMount(ref),
 		v1alpha1.ClassPort{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassPort(ref),
+		v1alpha1.ClassProjects{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassProjects(ref),
 		v1alpha1.ClassReference{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassReference(ref),
 		v1alpha1.ClassSession{}.OpenAPIModelName():                     schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassSession(ref),
 		v1alpha1.ClassUser{}.OpenAPIModelName():                        schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassUser(ref),
@@ -2691,6 +2692,28 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassPort(ref common.Reference
 	}
 }
 
+func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassProjects(ref common.ReferenceCallback) common.OpenAPIDefinition {
+	return common.OpenAPIDefinition{
+		Schema: spec.Schema{
+			SchemaProps: spec.SchemaProps{
+				Description: "ClassProjects configures a class whose requests choose their project.",
+				Type:        []string{"object"},
+				Properties: map[string]spec.Schema{
+					"homePath": {
+						SchemaProps: spec.SchemaProps{
+							Description: "homePath is where a sandbox mounts its project's home (at most 1024 characters). That is a directory on the workspace volume, which all sandboxes of the project share. It outlives them, and is never promoted.",
+							Default:     "",
+							Type:        []string{"string"},
+							Format:      "",
+						},
+					},
+				},
+				Required: []string{"homePath"},
+			},
+		},
+	}
+}
+
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClassReference(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -3109,6 +3132,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 							Ref:         ref(v1alpha1.ClassGPUs{}.OpenAPIModelName()),
 						},
 					},
+					"projects": {
+						SchemaProps: spec.SchemaProps{
+							Description: "projects makes each directory in the ToolRegistry's targetPath a project of its own, and has every request choose one with settings.project. It requires filesystem.workspace.",
+							Ref:         ref(v1alpha1.ClassProjects{}.OpenAPIModelName()),
+						},
+					},
 					"suspendIdle": {
 						SchemaProps: spec.SchemaProps{
 							Description: "suspendIdle suspends an idle sandbox instead of deleting its claim. The pod is deleted, and the next acquire resumes the sandbox at the same address with its files. It requires filesystem.workspace or snapshots.",
@@ -3284,7 +3313,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.AllowedSettings{}.OpenAPIModelName(), v1alpha1.ClassConnection{}.OpenAPIModelName(), v1alpha1.ClassEnrolment{}.OpenAPIModelName(), v1alpha1.ClassGPUs{}.OpenAPIModelName(), v1alpha1.ClassMount{}.OpenAPIModelName(), v1alpha1.ClassPort{}.OpenAPIModelName(), v1alpha1.ClassUser{}.OpenAPIModelName(), v1alpha1.DataVolume{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.Readiness{}.OpenAPIModelName(), v1alpha1.ToolServer{}.OpenAPIModelName(), v1alpha1.View{}.OpenAPIModelName(), corev1.LocalObjectReference{}.OpenAPIModelName(), corev1.NodeAffinity{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), corev1.Toleration{}.OpenAPIModelName(), metav1.LabelSelector{}.OpenAPIModelName()},
+			v1alpha1.AllowedSettings{}.OpenAPIModelName(), v1alpha1.ClassConnection{}.OpenAPIModelName(), v1alpha1.ClassEnrolment{}.OpenAPIModelName(), v1alpha1.ClassGPUs{}.OpenAPIModelName(), v1alpha1.ClassMount{}.OpenAPIModelName(), v1alpha1.ClassPort{}.OpenAPIModelName(), v1alpha1.ClassProjects{}.OpenAPIModelName(), v1alpha1.ClassUser{}.OpenAPIModelName(), v1alpha1.DataVolume{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.Readiness{}.OpenAPIModelName(), v1alpha1.ToolServer{}.OpenAPIModelName(), v1alpha1.View{}.OpenAPIModelName(), corev1.LocalObjectReference{}.OpenAPIModelName(), corev1.NodeAffinity{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), corev1.Toleration{}.OpenAPIModelName(), metav1.LabelSelector{}.OpenAPIModelName()},
 	}
 }
 
@@ -6355,7 +6384,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 					},
 					"settings": {
 						SchemaProps: spec.SchemaProps{
-							Description: "settings confirms the claim's image, cpu, memory, disk, sharedMemory, noNetwork, snapshot, group, volumes, gpus and current hosts, if it has any. An earlier release ignores these settings, so do not use a sandbox whose response lacks one that you asked for.",
+							Description: "settings confirms the claim's image, cpu, memory, disk, sharedMemory, noNetwork, snapshot, group, volumes, gpus, project and current hosts, if it has any. An earlier release ignores these settings, so do not use a sandbox whose response lacks one that you asked for.",
 							Ref:         ref(v1alpha1.SandboxSettings{}.OpenAPIModelName()),
 						},
 					},
@@ -7748,6 +7777,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 							Ref:         ref(v1alpha1.ClassGPUs{}.OpenAPIModelName()),
 						},
 					},
+					"projects": {
+						SchemaProps: spec.SchemaProps{
+							Description: "projects makes each directory in the ToolRegistry's targetPath a project of its own, and has every request choose one with settings.project. It requires filesystem.workspace.",
+							Ref:         ref(v1alpha1.ClassProjects{}.OpenAPIModelName()),
+						},
+					},
 					"suspendIdle": {
 						SchemaProps: spec.SchemaProps{
 							Description: "suspendIdle suspends an idle sandbox instead of deleting its claim. The pod is deleted, and the next acquire resumes the sandbox at the same address with its files. It requires filesystem.workspace or snapshots.",
@@ -7917,7 +7952,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.AllowedSettings{}.OpenAPIModelName(), v1alpha1.ClassConnection{}.OpenAPIModelName(), v1alpha1.ClassEnrolment{}.OpenAPIModelName(), v1alpha1.ClassGPUs{}.OpenAPIModelName(), v1alpha1.ClassMount{}.OpenAPIModelName(), v1alpha1.ClassPort{}.OpenAPIModelName(), v1alpha1.ClassUser{}.OpenAPIModelName(), v1alpha1.DataVolume{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.Readiness{}.OpenAPIModelName(), v1alpha1.ToolServer{}.OpenAPIModelName(), v1alpha1.View{}.OpenAPIModelName(), corev1.LocalObjectReference{}.OpenAPIModelName(), corev1.NodeAffinity{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), corev1.Toleration{}.OpenAPIModelName()},
+			v1alpha1.AllowedSettings{}.OpenAPIModelName(), v1alpha1.ClassConnection{}.OpenAPIModelName(), v1alpha1.ClassEnrolment{}.OpenAPIModelName(), v1alpha1.ClassGPUs{}.OpenAPIModelName(), v1alpha1.ClassMount{}.OpenAPIModelName(), v1alpha1.ClassPort{}.OpenAPIModelName(), v1alpha1.ClassProjects{}.OpenAPIModelName(), v1alpha1.ClassUser{}.OpenAPIModelName(), v1alpha1.DataVolume{}.OpenAPIModelName(), v1alpha1.Egress{}.OpenAPIModelName(), v1alpha1.EnvVar{}.OpenAPIModelName(), v1alpha1.Filesystem{}.OpenAPIModelName(), v1alpha1.Readiness{}.OpenAPIModelName(), v1alpha1.ToolServer{}.OpenAPIModelName(), v1alpha1.View{}.OpenAPIModelName(), corev1.LocalObjectReference{}.OpenAPIModelName(), corev1.NodeAffinity{}.OpenAPIModelName(), corev1.ResourceRequirements{}.OpenAPIModelName(), corev1.Toleration{}.OpenAPIModelName()},
 	}
 }
 
@@ -10000,6 +10035,13 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSettings(ref common.Ref
 							Description: "gpus is the number of GPUs, up to the class's gpus.max. A fork inherits it, and a snapshot does not.",
 							Type:        []string{"integer"},
 							Format:      "int32",
+						},
+					},
+					"project": {
+						SchemaProps: spec.SchemaProps{
+							Description: "project is a DNS label that names a directory in the ToolRegistry's targetPath. The sandbox starts with a copy of that directory, and its changes go there. A class with projects requires it, and any other class refuses it.",
+							Type:        []string{"string"},
+							Format:      "",
 						},
 					},
 				},

@@ -34,6 +34,9 @@ func prepare(ctx context.Context, v volume, t task.Prepare) result {
 	if err == nil && t.CopyFrom != "" {
 		err = p.copyOnce(ctx)
 	}
+	if err == nil && t.Home != "" {
+		err = p.ensureHome()
+	}
 	if isBlocked(err) {
 		err = refuse(task.ReasonInvalidMount, "the path contains a link or a file (%v): replace it with a directory", err)
 	}
@@ -58,6 +61,12 @@ func (p *preparation) ensureDirectory(ctx context.Context) error {
 	d, err = p.volume.ensure(p.Content, p.Path)
 	d.close()
 	return err
+}
+
+func (p *preparation) ensureHome() error {
+	d, err := p.volume.ensure(p.Content, p.Home)
+	d.close()
+	return volumeNotWritable(err)
 }
 
 // copyOnce copies the project, unless that has been done or the directory holds other files.

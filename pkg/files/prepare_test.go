@@ -91,3 +91,15 @@ func TestRun_UnusableCommandTaskOrVolume_Refused(t *testing.T) {
 		assertRefused(t, result{Answer: answer}, task.ReasonFileError, c[2])
 	}
 }
+
+func TestPrepare_AHome_IsCreatedOnce_AndNeverThroughALink(t *testing.T) {
+	f := newFixture(t)
+	withHome := task.Prepare{Content: "c", Path: "sandboxes/a", Home: task.Homes + "/shop"}
+	assert.Zero(t, f.run(withHome))
+	homes := f.volume + "/c/" + task.Homes
+	f.sh(homes, "echo 1 >shop/history; ln -s shop link")
+	assert.Zero(t, f.run(withHome))
+	assert.Equal(t, "1\n", f.sh(homes, "cat shop/history"))
+	withHome.Home = task.Homes + "/link"
+	assert.Equal(t, task.ReasonInvalidMount, f.run(withHome).Answer.Reason)
+}

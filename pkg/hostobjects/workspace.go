@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"path"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -20,16 +21,23 @@ import (
 // wholeVolume is how sandbox-tools sees the workspace volume. No container of an agent has this mount.
 var wholeVolume = corev1.VolumeMount{Name: v1alpha1.WorkspaceVolumeName, MountPath: "/volume"}
 
-// mountWorkspace gives the sandbox its directory, and nothing else of the volume. prepare makes sure first that no link is on its path.
+// mountWorkspace gives the sandbox its directory and any home, and nothing else of the volume. prepare makes sure first
+// that no link is on their paths.
 func mountWorkspace(pod *corev1.Pod, s *v1alpha1.Sandbox) {
 	workspace, main := s.Spec.Workspace, &pod.Spec.Containers[0]
 	attachVolume(pod, workspace.WorkspaceVolume)
 	main.VolumeMounts = append(main.VolumeMounts, corev1.VolumeMount{
 		Name: wholeVolume.Name, MountPath: s.Spec.Class.Filesystem.Workspace.MountPath, SubPath: lifecycle.SubPathOf(s), ReadOnly: workspace.ReadOnly,
 	})
+	home := lifecycle.HomeOf(&s.Spec)
+	if home != "" {
+		main.VolumeMounts = append(main.VolumeMounts, corev1.VolumeMount{
+			Name: wholeVolume.Name, MountPath: s.Spec.Class.Projects.HomePath, SubPath: path.Join(workspace.Content, home),
+		})
+	}
 	alsoPrepare(&pod.Spec, s.Spec.ToolsImage, &wholeVolume, taskFlags(task.Prepare{
 		Content: workspace.Content, Path: lifecycle.DirectoryOf(s), MustExist: workspace.MustExist,
-		CopyFrom: workspace.CopyFrom, KeepBase: workspace.KeepBase,
+		CopyFrom: workspace.CopyFrom, KeepBase: workspace.KeepBase, Home: home,
 		Limits: task.Limits{Files: workspace.MaxFiles, Bytes: workspace.MaxBytes},
 	})...)
 	if lifecycle.EditsInPlace(s) {

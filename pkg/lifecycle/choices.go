@@ -93,7 +93,8 @@ func notPermitted(class *v1alpha1.SandboxClassSpec, request Request) string {
 				"allowedSettings.%s", choice.setting, &choice.asked, name, &choice.largest, choice.maxField)
 		}
 	}
-	why := cmp.Or(datavolumes.NotPermitted(class, name, settings.Volumes), gpusNotPermitted(class, request))
+	why := cmp.Or(datavolumes.NotPermitted(class, name, settings.Volumes), gpusNotPermitted(class, request),
+		projectNotPermitted(class, request))
 	if why == "" && settings.Group != nil {
 		return groupNotPermitted(name, class)
 	}

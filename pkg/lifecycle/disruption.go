@@ -21,7 +21,16 @@ const maxDisruptionMessage = 2048
 
 // WorkspaceFolders returns the folders whose files outlive a Sandbox's pod.
 func WorkspaceFolders(s *v1alpha1.Sandbox) []string {
-	return append(workspaceFolders(&s.Spec.Class), datavolumes.WritableFolders(&s.Spec.Class)...)
+	return append(workspaceFolders(&s.Spec.Class), sharedFolders(&s.Spec.Class)...)
+}
+
+// sharedFolders returns the writable folders that belong to no one sandbox.
+func sharedFolders(class *v1alpha1.SandboxClassSpec) []string {
+	folders := datavolumes.WritableFolders(class)
+	if class.Projects != nil {
+		folders = append(folders, path.Clean(class.Projects.HomePath))
+	}
+	return folders
 }
 
 func workspaceFolders(class *v1alpha1.SandboxClassSpec) []string {
@@ -37,9 +46,9 @@ func mountedFolders(claim *v1alpha1.SandboxClaim, class *v1alpha1.SandboxClassSp
 	case class == nil:
 		return nil
 	case claim.Spec.Mounted().Role == v1alpha1.MountRoleScratch:
-		return datavolumes.WritableFolders(class)
+		return sharedFolders(class)
 	}
-	return append(workspaceFolders(class), datavolumes.WritableFolders(class)...)
+	return append(workspaceFolders(class), sharedFolders(class)...)
 }
 
 // Suspended describes the suspension of a claim's Sandbox.

@@ -14,7 +14,7 @@
 //   - Expiry and suspension: expiry.go, release.go, stop.go, suspend.go, suspendsnapshot.go
 //   - Snapshots and builds: snapshot.go, restore.go, snapshoteviction.go, build.go, buildstages.go
 //   - Workspace volumes: volume.go, workspace.go, directories.go, sessionfiles.go
-//   - Promotions and review: promotion.go, projects.go, proposal.go, retention.go
+//   - Promotions and review: promotion.go, projects.go, chosenproject.go, proposal.go, retention.go
 //   - Names and earlier releases: names.go, format1.go, deprecated.go
 //
 // Decisions about a new subject get a package of their own, below internal. The subjects above stay together because

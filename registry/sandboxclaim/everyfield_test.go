@@ -98,6 +98,20 @@ func newPermissiveWorld(t *testing.T) *world {
 		Images: []string{"example.com"}, MaxCPU: new(resource.MustParse("4")),
 		MaxMemory: new(resource.MustParse("4Gi")), MaxDisk: new(resource.MustParse("4Gi")), Groups: true,
 	}
+	return w.withClass(class)
+}
+
+func newWorldWithProjects(t *testing.T) *world {
+	w := newWorld(t, 10)
+	w.registry.Spec.Sandboxes[0].TargetPath = "folders"
+	return w.withClass(&v1alpha1.SandboxClassSpec{
+		Image: image, ToolServer: &v1alpha1.ToolServer{PublicPreviews: true},
+		Filesystem: &v1alpha1.Filesystem{Workspace: &v1alpha1.WorkspaceMount{MountPath: "/work"}},
+		Projects:   &v1alpha1.ClassProjects{HomePath: "/home/sandbox"},
+	})
+}
+
+func (w *world) withClass(class *v1alpha1.SandboxClassSpec) *world {
 	w.config.Classes = func(context.Context, string, v1alpha1.ClassReference, string) (*v1alpha1.SandboxClassSpec,
 		[]txn.Condition, error) {
 		return class, nil, nil
@@ -139,6 +153,10 @@ func TestEverySetting_SurvivesAResumeAReplacementAndARetry_AndIsListed(t *testin
 				w = withSnapshotOrigin(t, sandbox.SandboxSettings{Image: settings.Image})
 				w.taken("one", settings.Snapshot)
 				require.NoError(t, w.deleteClaim(w.get(shellClaim)))
+				settings.Project = "" // it needs a workspace
+			}
+			if settings.Project != "" {
+				w = newWorldWithProjects(t)
 			}
 			acquire := func(body *sandbox.SandboxAcquire) *sandbox.SandboxAcquireStatus {
 				t.Helper()
@@ -163,6 +181,9 @@ func TestEverySetting_SurvivesAResumeAReplacementAndARetry_AndIsListed(t *testin
 			retry.Spec.Replaces = w.becomes(shellClaim, sandbox.PhaseFailed, v1alpha1.ReasonSandboxNeverReady, "").UID
 			require.True(t, acquire(retry).Created)
 			assertSettings(w, settings, "after a retry")
+			if settings.Project != "" {
+				assert.Equal(t, "folders/"+settings.Project, w.get(shellClaim).Spec.TargetPath)
+			}
 		})
 	}
 }

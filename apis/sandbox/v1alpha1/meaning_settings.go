@@ -15,6 +15,7 @@ func (s *SandboxSettings) ToConfirm() *SandboxSettings {
 	return &SandboxSettings{
 		Image: s.Image, CPU: s.CPU, Memory: s.Memory, Disk: s.Disk, NoNetwork: s.NoNetwork, Snapshot: s.Snapshot,
 		SharedMemory: s.SharedMemory, Hosts: s.Hosts, Group: s.Group, Volumes: s.Volumes, GPUs: s.GPUs,
+		Project: s.Project,
 	}
 }
 
@@ -46,6 +47,8 @@ func UnconfirmedSetting(asked, confirmed *SandboxSettings) string {
 		return "volumes"
 	case want.GPUs != 0 && want.GPUs != got.GPUs:
 		return "gpus"
+	case want.Project != "" && want.Project != got.Project:
+		return "project"
 	}
 	return ""
 }

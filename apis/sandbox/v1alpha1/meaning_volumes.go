@@ -52,6 +52,9 @@ func (s *SandboxClassSpec) foldersBeside(volume DataVolume) (folders []string) {
 			folders = append(folders, fs.Workspace.MountPath)
 		}
 	}
+	if s.Projects != nil {
+		folders = append(folders, s.Projects.HomePath)
+	}
 	for _, other := range s.Volumes {
 		if other.Name != volume.Name && !other.Optional {
 			folders = append(folders, other.MountPath)

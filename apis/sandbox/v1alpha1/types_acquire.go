@@ -198,6 +198,10 @@ type SandboxSettings struct {
 	// gpus is the number of GPUs, up to the class's gpus.max. A fork inherits it, and a snapshot does not.
 	// +optional
 	GPUs int32 `json:"gpus,omitempty"`
+	// project is a DNS label that names a directory in the ToolRegistry's targetPath. The sandbox starts with a copy of
+	// that directory, and its changes go there. A class with projects requires it, and any other class refuses it.
+	// +optional
+	Project string `json:"project,omitempty"`
 }
 
 // Declaration selects what a new sandbox mounts. It is authorised for a verified user.
@@ -274,8 +278,8 @@ type SandboxAcquireStatus struct {
 	// mount is what the claim mounts, and is unset for scratch. If it is set, use mustExist in later acquires of this handle.
 	// +optional
 	Mount *SandboxMount `json:"mount,omitempty"`
-	// settings confirms the claim's image, cpu, memory, disk, sharedMemory, noNetwork, snapshot, group, volumes, gpus
-	// and current hosts, if it has any. An earlier release ignores these settings, so do not use a sandbox whose
+	// settings confirms the claim's image, cpu, memory, disk, sharedMemory, noNetwork, snapshot, group, volumes, gpus,
+	// project and current hosts, if it has any. An earlier release ignores these settings, so do not use a sandbox whose
 	// response lacks one that you asked for.
 	// +optional
 	Settings *SandboxSettings `json:"settings,omitempty"`

@@ -204,6 +204,11 @@ type SandboxClassSpec struct {
 	// +optional
 	// +k8s:optional
 	GPUs *ClassGPUs `json:"gpus,omitempty"`
+	// projects makes each directory in the ToolRegistry's targetPath a project of its own, and has every request choose
+	// one with settings.project. It requires filesystem.workspace.
+	// +optional
+	// +k8s:optional
+	Projects *ClassProjects `json:"projects,omitempty"`
 	// suspendIdle suspends an idle sandbox instead of deleting its claim. The pod is deleted, and the next acquire resumes the
 	// sandbox at the same address with its files. It requires filesystem.workspace or snapshots.
 	// +optional
@@ -324,6 +329,14 @@ type AllowedSettings struct {
 	// groups permits settings.group. The class must have fullRoot and gatewayOnly.
 	// +optional
 	Groups bool `json:"groups,omitempty"`
+}
+
+// ClassProjects configures a class whose requests choose their project.
+type ClassProjects struct {
+	// homePath is where a sandbox mounts its project's home (at most 1024 characters). That is a directory on the
+	// workspace volume, which all sandboxes of the project share. It outlives them, and is never promoted.
+	// +k8s:maxLength=1024
+	HomePath string `json:"homePath"`
 }
 
 // ClassGPUs says what a GPU is in the cluster, and how many a request may have.

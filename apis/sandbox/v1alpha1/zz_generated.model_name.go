@@ -204,6 +204,11 @@ func (in ClassPort) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
+func (in ClassProjects) OpenAPIModelName() string {
+	return "omnia.sandbox.v1alpha1.ClassProjects"
+}
+
+// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in ClassReference) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.ClassReference"
 }

@@ -1433,6 +1433,39 @@ func Validate_ClassPort(
 	return errs
 }
 
+// Validate_ClassProjects validates an instance of ClassProjects according
+// to declarative validation rules in the API schema.
+func Validate_ClassProjects(
+	ctx context.Context, op operation.Operation, fldPath *field.Path,
+	obj, oldObj *ClassProjects) (errs field.ErrorList) {
+
+	{ // field ClassProjects.HomePath
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *string,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			if e := validate.MaxLength(ctx, op, fldPath, obj, oldObj, 1024); len(e) != 0 {
+				errs = append(errs, e...)
+			}
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *ClassProjects) *string {
+				return &oldObj.HomePath
+			})
+		errs = append(errs, fn(fldPath.Child("homePath"), &obj.HomePath, oldVal, oldObj != nil)...)
+	}
+
+	return errs
+}
+
 // Validate_ClassReference validates an instance of ClassReference according
 // to declarative validation rules in the API schema.
 func Validate_ClassReference(
@@ -3917,6 +3950,36 @@ func Validate_SandboxClassSpec(
 		errs = append(errs, fn(fldPath.Child("gpus"), obj.GPUs, oldVal, oldObj != nil)...)
 	}
 
+	{ // field SandboxClassSpec.Projects
+		fn := func(
+			fldPath *field.Path,
+			obj, oldObj *ClassProjects,
+			oldValueCorrelated bool) (errs field.ErrorList) {
+			// don't revalidate unchanged data
+			if oldValueCorrelated && op.Type == operation.Update {
+				if obj == oldObj || (obj != nil && oldObj != nil && *obj == *oldObj) {
+					return nil
+				}
+			}
+			// call field-attached validations
+			earlyReturn := false
+			if e := validate.OptionalPointer(ctx, op, fldPath, obj, oldObj).MarkShortCircuit(); len(e) != 0 {
+				earlyReturn = true
+			}
+			if earlyReturn {
+				return // do not proceed
+			}
+			// call the type's validation function
+			errs = append(errs, Validate_ClassProjects(ctx, op, fldPath, obj, oldObj)...)
+			return
+		}
+		oldVal := safe.Field(oldObj,
+			func(oldObj *SandboxClassSpec) *ClassProjects {
+				return oldObj.Projects
+			})
+		errs = append(errs, fn(fldPath.Child("projects"), obj.Projects, oldVal, oldObj != nil)...)
+	}
+
 	// field SandboxClassSpec.SuspendIdle has no validation
 	// field SandboxClassSpec.Resources has no validation
 	// field SandboxClassSpec.Trusted has no validation
@@ -4623,6 +4686,7 @@ func Validate_SandboxSettings(
 	}
 
 	// field SandboxSettings.GPUs has no validation
+	// field SandboxSettings.Project has no validation
 	return errs
 }
 

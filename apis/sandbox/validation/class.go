@@ -93,6 +93,7 @@ func validateClassSpec(spec *sandbox.SandboxClassSpec, at *field.Path) field.Err
 	errs = append(errs, validateFilesystem(spec.Filesystem, at.Child("filesystem"))...)
 	errs = append(errs, validateDataVolumes(spec, at.Child("volumes"))...)
 	errs = append(errs, validateClassGPUs(spec, at)...)
+	errs = append(errs, validateClassProjects(spec, at.Child("projects"))...)
 	errs = append(errs, validateResources(spec, at.Child("resources"))...)
 	errs = append(errs, validatePlacement(spec, at)...)
 	errs = append(errs, validatePodMetadata(spec, at)...)

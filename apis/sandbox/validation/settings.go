@@ -50,6 +50,7 @@ func validateSettings(settings *sandbox.SandboxSettings, at *field.Path) field.E
 		validateHostList(settings.Hosts, at.Child("hosts")),
 		validateVolumeMounts(settings.Volumes, at.Child("volumes")),
 		apivalidation.ValidateNonnegativeField(int64(settings.GPUs), at.Child("gpus")),
+		validateProjectName(settings.Project, at.Child("project")),
 	)
 	switch {
 	case len(settings.Image) > maxImageLength:

@@ -613,6 +613,13 @@ var schemaYAML = typed.YAMLObject(`types:
       type:
         scalar: numeric
       default: 0
+- name: omnia.sandbox.v1alpha1.ClassProjects
+  map:
+    fields:
+    - name: homePath
+      type:
+        scalar: string
+      default: ""
 - name: omnia.sandbox.v1alpha1.ClassReference
   map:
     fields:
@@ -769,6 +776,9 @@ var schemaYAML = typed.YAMLObject(`types:
     - name: priorityClassName
       type:
         scalar: string
+    - name: projects
+      type:
+        namedType: omnia.sandbox.v1alpha1.ClassProjects
     - name: readiness
       type:
         namedType: omnia.sandbox.v1alpha1.Readiness
@@ -1989,6 +1999,9 @@ var schemaYAML = typed.YAMLObject(`types:
     - name: priorityClassName
       type:
         scalar: string
+    - name: projects
+      type:
+        namedType: omnia.sandbox.v1alpha1.ClassProjects
     - name: readiness
       type:
         namedType: omnia.sandbox.v1alpha1.Readiness
@@ -2322,6 +2335,9 @@ var schemaYAML = typed.YAMLObject(`types:
     - name: privatePreviews
       type:
         scalar: boolean
+    - name: project
+      type:
+        scalar: string
     - name: requireNoEgress
       type:
         scalar: boolean

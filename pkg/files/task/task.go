@@ -18,6 +18,7 @@ const (
 	Sandboxes  = "sandboxes"
 	Sessions   = "sessions"
 	Promotions = Sandboxes + "/.promotions"
+	Homes      = Sandboxes + "/.homes"
 )
 
 // ManifestOf returns where the manifest lies of the project that was copied into a sandbox's or a session's directory.
@@ -46,6 +47,8 @@ type Prepare struct {
 	// KeepBase also saves the project's text files, as the base of later merges.
 	KeepBase bool   `json:"keepBase,omitempty"`
 	Limits   Limits `json:"limits,omitzero"`
+	// Home is a second directory to be mounted, which is created if it is missing.
+	Home string `json:"home,omitempty"`
 }
 
 // Check finds out which of the paths lead through a link, or through anything else that is no directory.

@@ -112,6 +112,7 @@ func withNewerSettings(sent, stored *sandbox.SandboxSettings) *sandbox.SandboxSe
 	out.Hosts = cmp.Or(out.Hosts, stored.Hosts)
 	out.Group = cmp.Or(out.Group, stored.Group)
 	out.GPUs = cmp.Or(out.GPUs, stored.GPUs)
+	out.Project = cmp.Or(out.Project, stored.Project)
 	if len(out.Volumes) == 0 {
 		out.Volumes = stored.Volumes
 	}

@@ -223,6 +223,14 @@ func (b *ClusterSandboxClassSpecApplyConfiguration) WithGPUs(value *ClassGPUsApp
 	return b
 }
 
+// WithProjects sets the Projects field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Projects field is set to the value of the last call.
+func (b *ClusterSandboxClassSpecApplyConfiguration) WithProjects(value *ClassProjectsApplyConfiguration) *ClusterSandboxClassSpecApplyConfiguration {
+	b.SandboxClassSpecApplyConfiguration.Projects = value
+	return b
+}
+
 // WithSuspendIdle sets the SuspendIdle field in the declarative configuration to the given value
 // and returns the receiver, so that objects can be built by chaining "With" function invocations.
 // If called multiple times, the SuspendIdle field is set to the value of the last call.

@@ -85,6 +85,9 @@ type SandboxClassSpecApplyConfiguration struct {
 	// gpus lets a request ask for GPUs. A sandbox that asks for none gets none, whatever its image sets. It requires
 	// toolServer.
 	GPUs *ClassGPUsApplyConfiguration `json:"gpus,omitempty"`
+	// projects makes each directory in the ToolRegistry's targetPath a project of its own, and has every request choose
+	// one with settings.project. It requires filesystem.workspace.
+	Projects *ClassProjectsApplyConfiguration `json:"projects,omitempty"`
 	// suspendIdle suspends an idle sandbox instead of deleting its claim. The pod is deleted, and the next acquire resumes the
 	// sandbox at the same address with its files. It requires filesystem.workspace or snapshots.
 	SuspendIdle *bool `json:"suspendIdle,omitempty"`
@@ -317,6 +320,14 @@ func (b *SandboxClassSpecApplyConfiguration) WithVolumes(values ...*DataVolumeAp
 // If called multiple times, the GPUs field is set to the value of the last call.
 func (b *SandboxClassSpecApplyConfiguration) WithGPUs(value *ClassGPUsApplyConfiguration) *SandboxClassSpecApplyConfiguration {
 	b.GPUs = value
+	return b
+}
+
+// WithProjects sets the Projects field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Projects field is set to the value of the last call.
+func (b *SandboxClassSpecApplyConfiguration) WithProjects(value *ClassProjectsApplyConfiguration) *SandboxClassSpecApplyConfiguration {
+	b.Projects = value
 	return b
 }
 

@@ -61,6 +61,9 @@ type SandboxSettingsApplyConfiguration struct {
 	Volumes []VolumeMountApplyConfiguration `json:"volumes,omitempty"`
 	// gpus is the number of GPUs, up to the class's gpus.max. A fork inherits it, and a snapshot does not.
 	GPUs *int32 `json:"gpus,omitempty"`
+	// project is a DNS label that names a directory in the ToolRegistry's targetPath. The sandbox starts with a copy of
+	// that directory, and its changes go there. A class with projects requires it, and any other class refuses it.
+	Project *string `json:"project,omitempty"`
 }
 
 // SandboxSettingsApplyConfiguration constructs a declarative configuration of the SandboxSettings type for use with
@@ -219,5 +222,13 @@ func (b *SandboxSettingsApplyConfiguration) WithVolumes(values ...*VolumeMountAp
 // If called multiple times, the GPUs field is set to the value of the last call.
 func (b *SandboxSettingsApplyConfiguration) WithGPUs(value int32) *SandboxSettingsApplyConfiguration {
 	b.GPUs = &value
+	return b
+}
+
+// WithProject sets the Project field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the Project field is set to the value of the last call.
+func (b *SandboxSettingsApplyConfiguration) WithProject(value string) *SandboxSettingsApplyConfiguration {
+	b.Project = &value
 	return b
 }

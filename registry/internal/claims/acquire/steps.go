@@ -247,7 +247,7 @@ func (a *acquisition) newClaim() *sandbox.SandboxClaim {
 			ClassRef:        lifecycle.ClassOf(a.req.sandbox),
 			SessionID:       a.req.key.session,
 			Handle:          a.req.key.handle,
-			TargetPath:      a.req.sandbox.TargetPath,
+			TargetPath:      lifecycle.TargetPath(a.req.sandbox.TargetPath, a.terms.settings),
 			Mounts:          mounted,
 			DeclaredBy:      a.terms.mount.DeclaredBy,
 			RequestedBy:     (*v1alpha1.RequestedBy)(a.terms.requestedBy),
