@@ -54,6 +54,7 @@ func serveCommand(flags *flag.FlagSet) func() error {
 	flags.BoolVar(&o.RemoveStaleLocks, "remove-stale-locks", false,
 		"remove pid files and the locks of X servers after a snapshot has been restored")
 	flags.StringVar(&o.GitBaseline, "git-baseline", "", "folder to turn into a git repository, unless it is one")
+	flags.BoolVar(&o.GitSameRoot, "git-same-root", false, "give that repository the same first commit in every sandbox")
 	flags.StringVar(&o.ReuseKey, "reuse", "", "public key of the server, whose order each container then waits for")
 	flags.BoolVar(&o.Group, "group", false, "with --reuse, take the names of a group's members from the server")
 	flags.Func("reuse-volume", "path of a volume to empty between claims; may be repeated", func(path string) error {

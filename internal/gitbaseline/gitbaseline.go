@@ -33,17 +33,26 @@ var git = []string{
 	"-c", "gc.auto=0", "-c", "maintenance.auto=false",
 }
 
-var steps = [][]string{
+var initSteps = [][]string{
 	{"-c", "init.defaultBranch=main", "init", "--quiet"},
 	{"config", "core.logAllRefUpdates", "true"},
 	{"config", "user.name", "Sandbox"},
 	{"config", "user.email", "sandbox@example.com"},
+}
+
+// rootStep makes an empty commit whose ID is always the same.
+var rootStep = []string{"commit", "--quiet", "--allow-empty", "--no-gpg-sign", "--message=Empty root"}
+
+var rootDates = process.Environment{"GIT_AUTHOR_DATE=@946684800 +0000", "GIT_COMMITTER_DATE=@946684800 +0000"}
+
+var commitSteps = [][]string{
 	{"add", "--all", "--force"}, // a project may have files that its own .gitignore names
 	{"commit", "--quiet", "--allow-empty", "--no-gpg-sign", "--message=Baseline of the project", "--message=" + Notice},
 }
 
 // Create commits all files of a folder to a new repository, unless the folder has one. A failure leaves nothing behind.
-func Create(ctx context.Context, runner process.Runner, folder string) error {
+// With sameRoot, all such repositories begin with the same commit, by which programs recognise a repository.
+func Create(ctx context.Context, runner process.Runner, folder string, sameRoot bool) error {
 	repository := filepath.Join(folder, ".git")
 	if _, err := os.Lstat(filepath.Join(repository, unfinished)); err == nil {
 		if err := os.RemoveAll(repository); err != nil {
@@ -61,13 +70,13 @@ func Create(ctx context.Context, runner process.Runner, folder string) error {
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("git has not finished within %s", timeout))
 	defer cancel()
-	if err := fill(ctx, &runner, repository); err != nil {
+	if err := fill(ctx, &runner, repository, sameRoot); err != nil {
 		return errors.Join(context.Cause(ctx), err, os.RemoveAll(repository))
 	}
 	return nil
 }
 
-func fill(ctx context.Context, runner *process.Runner, repository string) error {
+func fill(ctx context.Context, runner *process.Runner, repository string, sameRoot bool) error {
 	at := func(name string) string { return filepath.Join(repository, name) }
 	// The hook reaches agents that never see the descriptions of our tools.
 	err := errors.Join(
@@ -77,8 +86,19 @@ func fill(ctx context.Context, runner *process.Runner, repository string) error 
 	if err != nil {
 		return err
 	}
-	for _, step := range steps {
-		if err := run(ctx, runner, process.Command{Args: slices.Concat(git, step), Dir: at("..")}); err != nil {
+	var commands []process.Command
+	add := func(env process.Environment, steps ...[]string) {
+		for _, step := range steps {
+			commands = append(commands, process.Command{Args: slices.Concat(git, step), Dir: at(".."), Env: env})
+		}
+	}
+	add(nil, initSteps...)
+	if sameRoot {
+		add(rootDates, rootStep)
+	}
+	add(nil, commitSteps...)
+	for _, command := range commands {
+		if err := run(ctx, runner, command); err != nil {
 			return err
 		}
 	}

@@ -13,14 +13,14 @@ import (
 )
 
 // inProject makes a project the working folder, and returns a function that creates its baseline.
-func inProject(t *testing.T) (create func() error) {
+func inProject(t *testing.T, sameRoot bool) (create func() error) {
 	folder := t.TempDir()
 	t.Chdir(folder)
 	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
 	sh(t, "echo '*.log' >.gitignore; echo one | tee file sample.log")
 	return func() error {
 		runner := process.Runner{Files: &filesystem.Files{}, Env: os.Environ(), KernelKills: func() int { return 0 }}
-		return Create(t.Context(), runner, folder)
+		return Create(t.Context(), runner, folder, sameRoot)
 	}
 }
 
@@ -32,7 +32,7 @@ func sh(t *testing.T, script string) string {
 }
 
 func TestCreate_ShowsOnlyLaterChanges_AlsoAfterARestart(t *testing.T) {
-	create := inProject(t)
+	create := inProject(t, false)
 	require.NoError(t, create())
 	sh(t, "echo two | tee file sample.log new new.log")
 	require.NoError(t, create())
@@ -43,22 +43,28 @@ func TestCreate_ShowsOnlyLaterChanges_AlsoAfterARestart(t *testing.T) {
 }
 
 func TestCreate_ThatWasInterrupted_BeginsAgain(t *testing.T) {
-	create := inProject(t)
+	create := inProject(t, false)
 	sh(t, "git init; touch .git/index.lock .git/"+unfinished)
 	require.NoError(t, create())
 	assert.Empty(t, sh(t, "git status --short"))
 }
 
 func TestCreate_LeavesAProjectsOwnRepository(t *testing.T) {
-	create := inProject(t)
+	create := inProject(t, false)
 	sh(t, "echo 'gitdir: elsewhere' >.git")
 	require.NoError(t, create())
 	assert.FileExists(t, ".git")
 }
 
 func TestCreate_WithoutGit_LeavesNothing(t *testing.T) {
-	create := inProject(t)
+	create := inProject(t, false)
 	t.Setenv("PATH", t.TempDir())
 	require.ErrorContains(t, create(), `no program "git"`)
 	assert.NoDirExists(t, ".git")
+}
+
+func TestCreate_WithTheSameRoot_ItsIDNeverChanges(t *testing.T) {
+	require.NoError(t, inProject(t, true)())
+	assert.Empty(t, sh(t, "git status --short"))
+	assert.Equal(t, "03e878f491c63b32b0ed790843a103f5e384a78a\n", sh(t, "git rev-list --max-parents=0 HEAD"))
 }

@@ -52,6 +52,9 @@ func runToolServer(pod *corev1.PodSpec, spec *v1alpha1.SandboxSpec) {
 	}
 	if copied := spec.Workspace; tools.GitBaseline && copied != nil && copied.CopyFrom != "" && !copied.ReadOnly {
 		main.Command = append(main.Command, "--git-baseline="+literal(class.Filesystem.Workspace.MountPath))
+		if class.Projects != nil { // an agent may file the history in its home under that commit
+			main.Command = append(main.Command, "--git-same-root")
+		}
 	}
 }
 

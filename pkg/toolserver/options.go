@@ -46,6 +46,8 @@ type Options struct {
 	RemoveStaleLocks bool
 	// GitBaseline is the folder with a copy of a project, if that is to become a git repository.
 	GitBaseline string
+	// GitSameRoot gives that repository the same first commit in every sandbox.
+	GitSameRoot bool
 	// TrustFolder is passed to PrepareTrust, if it is set.
 	TrustFolder string
 	// NameServer is nil unless the sandbox has a transparent network.

@@ -157,7 +157,7 @@ func (o Options) serve(ctx context.Context, guard *poduse.Guard) error {
 		s.network.InstallCertificates()
 	}
 	if o.GitBaseline != "" { // only now, because git is the image's program
-		if err := gitbaseline.Create(ctx, *s.runner, o.GitBaseline); err != nil {
+		if err := gitbaseline.Create(ctx, *s.runner, o.GitBaseline, o.GitSameRoot); err != nil {
 			log.Printf("%s gets no git repository: %q", o.GitBaseline, err)
 		}
 	}
