@@ -45,6 +45,8 @@ type startRequest struct {
 	// TimeoutMs is ours. Unlike Connect-Timeout-Ms it also kills the descendants, and does not end the stream, so the
 	// caller gets the last output and the end event.
 	TimeoutMs int64
+	// LargeBuffer is ours: more of the output is kept.
+	LargeBuffer bool
 }
 
 type selector struct {
@@ -119,6 +121,7 @@ func (f *Front) start(ctx context.Context, request *connect.Request[startRequest
 	in := request.Msg
 	asked := process.Description{Program: in.Process.Cmd, Args: in.Process.Args, Env: in.Process.Envs, Dir: in.Process.Cwd, Tag: in.Tag}
 	asked.Awaited = isE2B(ctx) && in.PTY == nil
+	asked.LargeBuffer = in.LargeBuffer
 	spec, err := e2bCommand(ctx, in.Process)
 	if err != nil {
 		return err

@@ -12,6 +12,8 @@ import (
 const (
 	// BufferSize is how much of a process's latest output is kept.
 	BufferSize = 512 << 10
+	// largeBufferSize takes its place for a job that asks for it.
+	largeBufferSize = 32 << 20
 	// smallBufferSize takes its place while many processes run.
 	smallBufferSize = 64 << 10
 	// chunkCost is counted for each chunk beside its data, so that many small writes take no more memory than few large ones.

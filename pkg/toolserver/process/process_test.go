@@ -88,6 +88,16 @@ func TestOutput_AnAttachedReaderGetsAll_AndALateOneIsToldWhatItMissed(t *testing
 	assert.Empty(t, readAll(t, p.Attach(Unread)))
 }
 
+func TestOutput_ALargeBuffer_IsOnlyForTheFirstJobThatAsks(t *testing.T) {
+	table := newTable(t)
+	for _, keepsAll := range []bool{true, false} {
+		job, reader, err := table.Start(Spec{Cmd: command(t, "head -c 4194304 /dev/zero")}, Description{LargeBuffer: true})
+		require.NoError(t, err)
+		readAll(t, reader)
+		assert.Equal(t, keepsAll, job.Attach(0).Missed == 0)
+	}
+}
+
 func TestOutput_ManySmallWrites_AreAllKept_InTheirOrder(t *testing.T) {
 	o := newOutput(BufferSize)
 	for range BufferSize / 4 {

@@ -49,6 +49,8 @@ type Description struct {
 	Tag     string
 	// Awaited is for a caller that also starts its foreground commands as jobs, and does not say which those are.
 	Awaited bool
+	// LargeBuffer asks for a large buffer. Only one job of a table gets it, so that all buffers fit into memory.
+	LargeBuffer bool
 }
 
 // Job is a process that outlives the request that started it.
@@ -136,7 +138,10 @@ func (t *Table) Start(spec Spec, asked Description) (*Job, *Reader, error) {
 // admit returns the buffer for a new job. Beyond MaxRunning it is small, so that all buffers fit into memory.
 func (t *Table) admit(asked Description) (*output, error) {
 	alike := slices.DeleteFunc(t.running(), func(job *Job) bool { return job.Asked.Awaited != asked.Awaited })
+	hasLarge := slices.ContainsFunc(t.all, func(job *Job) bool { return job.Asked.LargeBuffer })
 	switch {
+	case len(alike) < MaxRunning && asked.LargeBuffer && !hasLarge:
+		return newOutput(largeBufferSize), nil
 	case len(alike) < MaxRunning:
 		return newOutput(BufferSize), nil
 	case !asked.Awaited:
