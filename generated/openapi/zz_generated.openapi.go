@@ -12844,7 +12844,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ToolServer(ref common.Referenc
 					},
 					"gitBaseline": {
 						SchemaProps: spec.SchemaProps{
-							Description: "gitBaseline turns a sandbox's copy of a project into a git repository with one commit, so that git status and git diff show the agent's changes. It has no effect if the image lacks git, or the project has a .git.",
+							Description: "gitBaseline turns a sandbox's copy of a project into a new git repository, so that git status and git diff show the agent's changes. It has no effect if the image lacks git, or the project has a .git.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/rand"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -35,6 +36,12 @@ func (d *doctor) dataVolumes(ctx context.Context) (Check, error) {
 func (t *trial) mountAll(ctx context.Context, class classInUse) (check Check, err error) {
 	runtime := ownName + "-" + rand.String(8)
 	objects := t.omniaObjects(runtime, map[string]v1alpha1.ClassReference{plain: class.ref})
+	var project string
+	if class.spec.Projects != nil { // its sandboxes need one, which may be empty
+		project = ownName
+		registry := objects[0].(*unstructured.Unstructured).Object["spec"].(fields)
+		registry["sandboxes"].([]any)[0].(fields)["targetPath"] = "folders/" + ownName
+	}
 	defer func() { err = errors.Join(err, t.removeRuntime(ctx, runtime, objects)) }()
 	for _, object := range objects {
 		if err := t.Objects.Create(ctx, object, client.FieldValidation(metav1.FieldValidationIgnore)); err != nil {
@@ -44,7 +51,8 @@ func (t *trial) mountAll(ctx context.Context, class classInUse) (check Check, er
 	for i, volumes := range volumeChoices(class.spec) {
 		request := &v1alpha1.SandboxAcquire{Spec: v1alpha1.SandboxAcquireSpec{
 			AgentRuntime: runtime, SessionID: fmt.Sprint("volume-", i), Handle: plain + "/default",
-			WaitSeconds: new(int32(5)), Settings: &v1alpha1.SandboxSettings{NoNetwork: true, Volumes: volumes},
+			WaitSeconds: new(int32(5)),
+			Settings:    &v1alpha1.SandboxSettings{NoNetwork: true, Volumes: volumes, Project: project},
 		}}
 		if check, err = t.mount(ctx, class, request); err != nil || check.Result == Failed {
 			break

@@ -73,6 +73,7 @@ func newRootCommand(f *cli.Factory, flags *genericclioptions.ConfigFlags) *cobra
 		setup.NewInitCommand(f),
 		setup.NewAllowCommand(f),
 		pods.NewRunCommand(f),
+		projects.NewWorkCommand(f),
 		claims.NewLsCommand(f),
 		claims.NewWhyCommand(f),
 		web.NewUICommand(f),
@@ -121,6 +122,7 @@ func shortenHelp(root *cobra.Command) {
 // exitCode tells a person of an error, unless kubectl has done so.
 func exitCode(ctx context.Context, errOut io.Writer, err error) int {
 	exit, fromKubectl := errors.AsType[*exec.ExitError](err)
+	chosen, isChosen := errors.AsType[cli.ExitError](err)
 	switch {
 	case err == nil:
 		return 0
@@ -128,11 +130,13 @@ func exitCode(ctx context.Context, errOut io.Writer, err error) int {
 		return interrupted
 	case fromKubectl:
 		return max(exit.ExitCode(), 1)
+	case isChosen && chosen.Err == nil:
+		return chosen.Code
 	case apimeta.IsNoMatchError(err):
 		err = cluster.ErrNotInstalled
 	case apierrors.IsServiceUnavailable(err):
 		err = fmt.Errorf("%w: %s", err, cluster.CheckServer)
 	}
 	fmt.Fprintln(errOut, "error:", terminal.Escape(err.Error()))
-	return 1
+	return max(chosen.Code, 1)
 }

@@ -47,6 +47,7 @@ type world struct {
 	others   []client.Object
 	objects  client.Client // as the last command line has left them
 	served   *doctortest.Discovery
+	stdin    string
 	host     string         // of the API server's proxy
 	rest     rest.Interface // nil unless a test needs diffs
 
@@ -138,10 +139,7 @@ func (w *world) run(line string) (int, string) {
 		Objects: objects, Actions: w, Discovery: w.served,
 	}
 	f := &cli.Factory{Streams: genericiooptions.IOStreams{Out: &out, ErrOut: &out}}
-	if strings.HasPrefix(line, "mcp") {
-		f.Streams.In = strings.NewReader("")
-	}
-
+	f.Streams.In = strings.NewReader(w.stdin)
 	f.Execute = func(cmd *exec.Cmd) error {
 		if cmd.Stdin != nil {
 			_, _ = io.Copy(&out, cmd.Stdin)

@@ -419,7 +419,7 @@ type ToolServer struct {
 	// restored. Servers then start as they do after a reboot.
 	// +optional
 	RemoveStaleLocks bool `json:"removeStaleLocks,omitempty"`
-	// gitBaseline turns a sandbox's copy of a project into a git repository with one commit, so that git status and git
+	// gitBaseline turns a sandbox's copy of a project into a new git repository, so that git status and git
 	// diff show the agent's changes. It has no effect if the image lacks git, or the project has a .git.
 	// +optional
 	GitBaseline bool `json:"gitBaseline,omitempty"`

@@ -207,7 +207,7 @@ const (
 	ReasonInvalidImageName     = "InvalidImageName"     // the class's image is not an image reference.
 	ReasonErrImageNeverPull    = "ErrImageNeverPull"    // the image is not on the node and may not be pulled.
 	ReasonImageNotFound        = "ImageNotFound"        // settings.image or its registry is not found, or access to it is denied.
-	ReasonSettingNotPermitted  = "SettingNotPermitted"  // the class does not allow the claim's image, size, GPUs, volumes or group.
+	ReasonSettingNotPermitted  = "SettingNotPermitted"  // the class does not allow the claim's image, size, GPUs, volumes, project or group.
 	// the class has fullRoot, and the namespace does not allow that. A claim that already has a Sandbox stays Pending.
 	ReasonFullRootNotAllowed = "FullRootNotAllowed"
 	// a data volume's PersistentVolumeClaim is missing, or it or its namespace lacks the label. A claim that already has
@@ -492,7 +492,7 @@ const (
 	StatusReasonHostsNotPermitted metav1.StatusReason = "HostsNotPermitted"
 	// 409: a new list of hosts is not known to be in force, so the sandbox may still reach the earlier hosts.
 	StatusReasonHostsNotConfirmed metav1.StatusReason = "HostsNotConfirmed"
-	// 403: the class does not allow the image, the size, the GPUs, a volume or a group, or a group cannot do this.
+	// 403: the class does not allow the image, the size, the GPUs, a volume, the project or a group, or a group cannot do this.
 	StatusReasonSettingNotPermitted metav1.StatusReason = "SettingNotPermitted"
 	// 403: the class has fullRoot, and the namespace lacks the label for it or enforces the restricted standard.
 	StatusReasonFullRootNotAllowed metav1.StatusReason = "FullRootNotAllowed"

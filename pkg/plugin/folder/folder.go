@@ -29,6 +29,8 @@ const stateDirectory = ".omnia-sandboxes"
 type Folder struct {
 	root      *os.Root
 	stateFile string
+	// stateRoot is root, unless the state is kept outside the folder.
+	stateRoot *os.Root
 	base      map[string]transfer.File
 	// Progress is told how many files and bytes have been transferred. It may be nil.
 	Progress func(files int, bytes int64)
@@ -39,29 +41,46 @@ type Folder struct {
 
 // Open opens an existing directory. project identifies the other side.
 func Open(directory, project string) (*Folder, error) {
-	root, err := os.OpenRoot(directory)
-	if err != nil {
+	sum := sha256.Sum256([]byte(project))
+	return open(directory, directory, path.Join(stateDirectory, hex.EncodeToString(sum[:8])+".json"))
+}
+
+// OpenWithState is Open for a project that only mirrors the directory. The state is kept in a file outside it, so a
+// push writes nothing to the directory.
+func OpenWithState(directory, stateFile string) (*Folder, error) {
+	return open(directory, filepath.Dir(stateFile), filepath.Base(stateFile))
+}
+
+func open(directory, stateIn, stateFile string) (_ *Folder, err error) {
+	f := &Folder{stateFile: stateFile, base: map[string]transfer.File{}}
+	if f.root, err = os.OpenRoot(directory); err != nil {
 		return nil, err
 	}
-	sum := sha256.Sum256([]byte(project))
-	f := &Folder{root: root, stateFile: path.Join(stateDirectory, hex.EncodeToString(sum[:8])+".json"),
-		base: map[string]transfer.File{}}
-	stored, err := root.ReadFile(f.stateFile)
+	f.stateRoot = f.root
+	if stateIn != directory {
+		if f.stateRoot, err = os.OpenRoot(stateIn); err != nil {
+			return nil, errors.Join(err, f.root.Close())
+		}
+	}
+	stored, err := f.stateRoot.ReadFile(f.stateFile)
 	if err == nil {
 		err = json.Unmarshal(stored, &f.base)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, errors.Join(fmt.Errorf("reading %s: %w: delete that file", filepath.Join(directory, f.stateFile),
-			err), root.Close())
+		f.Close()
+		return nil, fmt.Errorf("reading %s: %w: delete that file", filepath.Join(stateIn, f.stateFile), err)
 	}
 	return f, nil
 }
 
 // Close closes the directory.
-func (f *Folder) Close() { _ = f.root.Close() }
+func (f *Folder) Close() { _, _ = f.root.Close(), f.stateRoot.Close() }
 
 // prepareState creates the state's directory, which hides itself from git.
 func (f *Folder) prepareState() error {
+	if f.stateRoot != f.root {
+		return nil
+	}
 	if err := f.root.MkdirAll(stateDirectory, 0o755); err != nil {
 		return err
 	}
@@ -73,10 +92,10 @@ func (f *Folder) saveState() error {
 	if err != nil {
 		return err
 	}
-	if err := f.root.WriteFile(f.stateFile+".new", encoded, 0o644); err != nil {
+	if err := f.stateRoot.WriteFile(f.stateFile+".new", encoded, 0o644); err != nil {
 		return err
 	}
-	return f.root.Rename(f.stateFile+".new", f.stateFile)
+	return f.stateRoot.Rename(f.stateFile+".new", f.stateFile)
 }
 
 func (f *Folder) setBase(at string, file transfer.File) {

@@ -28,6 +28,9 @@ var ErrConflicts = errors.New("both sides have changed these files")
 // Pull is the download of what has changed in a project since the folder's last exchange.
 type Pull struct {
 	*Folder
+	// MayRemoveMost lets Apply remove most of the folder's files.
+	MayRemoveMost bool
+
 	local, remote map[string]transfer.File
 	staged        map[string]string // where the content of a remote file is
 	skipped       map[string]string // with the reason
@@ -50,7 +53,16 @@ func (f *Folder) NewPull(ctx context.Context) (*Pull, error) {
 }
 
 // Discard removes what was downloaded and not applied.
-func (p *Pull) Discard() { _ = p.root.RemoveAll(stagingDirectory) }
+func (p *Pull) Discard() {
+	_ = p.root.RemoveAll(stagingDirectory)
+	_ = p.root.Remove(stateDirectory) // only if it is empty
+}
+
+// Decline changes no file, and lets the next push undo the project's changes.
+func (p *Pull) Decline() error {
+	p.base = p.remote
+	return p.saveState()
+}
 
 // Send writes what the folder has, so that only the other files are downloaded.
 func (p *Pull) Send(to io.Writer) error {
@@ -101,7 +113,7 @@ func (p *Pull) stage(entry transfer.Entry, content io.Reader) error {
 // Apply makes the project's changes in the folder, and returns them, also with an error. With ErrConflicts it returns
 // the conflicts.
 func (p *Pull) Apply(policy v1alpha1.ConflictPolicy) (done []task.Change, err error) {
-	changes, err := p.compare()
+	changes, err := p.Changes()
 	if err != nil {
 		return nil, err
 	}
@@ -152,7 +164,7 @@ func (p *Pull) checkRemovals(changes []task.Change) error {
 	gone, added = unpaired(gone, added, func(at string) transfer.File { return cmp.Or(p.remote[at], p.base[at]) })
 	gone, _ = unpaired(gone, added, path.Base)
 	removed := len(gone)
-	if removed > 1 && removed > len(p.base)/2 {
+	if removed > max(1, len(p.base)/2) && !p.MayRemoveMost {
 		return fmt.Errorf("nothing was pulled, because that would remove %d of %d files: "+
 			"add --force if the project has removed them, or delete %s and push again if it has lost them",
 			removed, len(p.base), stateDirectory)
@@ -198,8 +210,8 @@ func (p *Pull) localFile(at string, removed map[string]string) (transfer.File, e
 	return local, err
 }
 
-// compare returns the project's changes that the folder lacks. It reads the folder again, since the download took time.
-func (p *Pull) compare() (changes []task.Change, err error) {
+// Changes returns the project's changes that the folder lacks. It reads the folder again, since the download took time.
+func (p *Pull) Changes() (changes []task.Change, err error) {
 	removed := map[string]string{}
 	for at := range p.base {
 		if p.isRemoved(at) {

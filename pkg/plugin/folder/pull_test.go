@@ -1,12 +1,14 @@
 package folder
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/transfer"
 )
 
 func TestPull_MostFilesHaveMoved_IsNotAMassRemoval(t *testing.T) {
@@ -62,4 +64,38 @@ func TestPull_GitIgnoresANewFile_ItIsNamed(t *testing.T) {
 	ignored, err := pull.IgnoredAdditions(t.Context(), changes)
 	require.NoError(t, err)
 	assert.Equal(t, []string{"tests/prices.csv"}, ignored)
+}
+
+func TestMirror_LeavesNoStateInTheFolder_AndFollowsIt(t *testing.T) {
+	c := checkout{t, t.TempDir()}
+	c.sh("git init -q; printf 1 >a; printf 1 >.env")
+	state := t.TempDir() + "/state.json"
+	open := func() *Folder {
+		f, err := OpenWithState(c.directory, state)
+		require.NoError(t, err)
+		t.Cleanup(f.Close)
+		return f
+	}
+	push := func() (changes []string) {
+		push, err := open().NewPush(t.Context())
+		require.NoError(t, err)
+		push.RemoveIgnored()
+		require.NoError(t, push.Record())
+		for _, change := range push.Changes {
+			changes = append(changes, fmt.Sprint(change.Path, "=", change.File.Size))
+		}
+		return changes
+	}
+	assert.Equal(t, []string{".env=1", "a=1"}, push())
+	c.sh("echo .env >.git/info/exclude")
+	assert.Equal(t, []string{".env=0"}, push(), "a file that is now ignored leaves the project")
+	assert.Empty(t, push())
+
+	pull, err := open().NewPull(t.Context())
+	require.NoError(t, err)
+	pull.remote = map[string]transfer.File{"a": fileWith("other"), "b": fileWith("new")}
+	require.NoError(t, pull.Decline())
+	pull.Discard()
+	assert.Equal(t, []string{"a=1", "b=0"}, push(), "the next push undoes what was declined")
+	assert.Equal(t, ".env\n.git\na\n", c.sh("ls -A"))
 }

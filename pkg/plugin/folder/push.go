@@ -44,6 +44,15 @@ func (f *Folder) NewPush(ctx context.Context) (*Push, error) {
 	return push, f.prepareState() // A folder that cannot record the push must not begin it.
 }
 
+// RemoveIgnored has the push remove the project's copies of the Ignored files. They may have been ignored because they
+// are secret.
+func (p *Push) RemoveIgnored() {
+	for _, at := range p.Ignored {
+		p.Changes = append(p.Changes, transfer.Entry{Path: at, Base: p.base[at]})
+	}
+	p.Ignored = nil
+}
+
 func union(a, b map[string]transfer.File) []string {
 	paths := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
 	slices.Sort(paths)

@@ -34,7 +34,7 @@ type ToolServerApplyConfiguration struct {
 	// removeStaleLocks removes the pid files below /run, and the locks of X servers in /tmp, whenever a snapshot has been
 	// restored. Servers then start as they do after a reboot.
 	RemoveStaleLocks *bool `json:"removeStaleLocks,omitempty"`
-	// gitBaseline turns a sandbox's copy of a project into a git repository with one commit, so that git status and git
+	// gitBaseline turns a sandbox's copy of a project into a new git repository, so that git status and git
 	// diff show the agent's changes. It has no effect if the image lacks git, or the project has a .git.
 	GitBaseline *bool `json:"gitBaseline,omitempty"`
 }

@@ -43,3 +43,6 @@ func Width(stream any) int {
 	width, _, _ := term.GetSize(int(file.Fd()))
 	return max(width, 0)
 }
+
+// IsInteractive reports whether both streams are terminals.
+func IsInteractive(in io.Reader, out io.Writer) bool { return Width(in) >= 0 && Width(out) >= 0 }

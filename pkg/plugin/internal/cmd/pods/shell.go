@@ -36,7 +36,7 @@ func (o *shellOptions) run(cmd *cobra.Command, args []string) error {
 
 func (a *podAccess) shell(cmd *cobra.Command, claim string, command []string) error {
 	flags := []string{inSandbox, "--stdin"}
-	if terminal.Width(a.In) >= 0 && terminal.Width(a.Out) >= 0 {
+	if terminal.IsInteractive(a.In, a.Out) {
 		flags = append(flags, "--tty")
 	}
 	if len(command) == 0 {

@@ -12,6 +12,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/diff"
+	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/terminal"
 )
 
@@ -119,8 +120,28 @@ func figuresOf(s *v1alpha1.ProjectVersionStatus) string {
 	return figures
 }
 
+func figuresOfChanges(changes []task.Change) string {
+	counts := map[string]int32{}
+	for _, change := range changes {
+		counts[change.Action]++
+	}
+	return figuresOf(&v1alpha1.ProjectVersionStatus{
+		Added: counts[task.ActionAdded], Changed: counts[task.ActionChanged], Removed: counts[task.ActionRemoved],
+		Skipped: counts[task.ActionSkipped], Conflicts: counts[task.ActionConflict],
+	})
+}
+
 func showProgress(progress *terminal.Progress) sandboxclient.SyncOption {
 	return sandboxclient.WithSyncProgress(func(s v1alpha1.SandboxSyncStatus) {
 		progress.Show(fmt.Sprintf("%s: %s", s.Phase, terminal.Printable(cmp.Or(s.Message, s.Version))))
+	})
+}
+
+// showObstacles is showProgress without the wait in line that every version begins with.
+func showObstacles(progress *terminal.Progress) sandboxclient.SyncOption {
+	return sandboxclient.WithSyncProgress(func(s v1alpha1.SandboxSyncStatus) {
+		if s.Phase == v1alpha1.PromotionWaiting && s.Reason != v1alpha1.ReasonInLine {
+			progress.Show("Waiting: " + terminal.Printable(s.Message))
+		}
 	})
 }

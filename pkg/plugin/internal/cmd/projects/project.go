@@ -42,6 +42,12 @@ func openFolder(clk clock.Clock, directory string, project *v1alpha1.SandboxProj
 	if err != nil {
 		return nil, err
 	}
+	reportProgress(local, clk, verb, progress)
+	progress.Show("Reading " + directory)
+	return local, nil
+}
+
+func reportProgress(local *folder.Folder, clk clock.Clock, verb string, progress *terminal.Progress) {
 	var shown time.Time
 	local.Progress = func(files int, bytes int64) {
 		if clk.Since(shown) >= poll.Interval {
@@ -49,8 +55,6 @@ func openFolder(clk clock.Clock, directory string, project *v1alpha1.SandboxProj
 			progress.Show(fmt.Sprintf("%s %.1f MiB (files: %d)", verb, float64(bytes)/(1<<20), files))
 		}
 	}
-	progress.Show("Reading " + directory)
-	return local, nil
 }
 
 func projectNames(ctx context.Context, c *cluster.Client) (names []string, err error) {

@@ -8,9 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
-	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/folder"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cli"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
@@ -76,9 +74,7 @@ func (o *pullOptions) run(cmd *cobra.Command, args []string) error {
 	}
 	progress.Show("")
 	changes, err := pull.Apply(conflictPolicy(o.force, o.keepBoth))
-	counts := map[string]int32{}
 	for _, change := range changes {
-		counts[change.Action]++
 		o.printChange(change.Action, change.Path, change.Note)
 	}
 	if errors.Is(err, folder.ErrConflicts) {
@@ -87,10 +83,7 @@ func (o *pullOptions) run(cmd *cobra.Command, args []string) error {
 	} else if err != nil {
 		return err
 	}
-	fmt.Fprintf(o.ErrOut, "Pulled: %s.\n", figuresOf(&v1alpha1.ProjectVersionStatus{
-		Added: counts[task.ActionAdded], Changed: counts[task.ActionChanged], Removed: counts[task.ActionRemoved],
-		Skipped: counts[task.ActionSkipped], Conflicts: counts[task.ActionConflict],
-	}))
+	fmt.Fprintf(o.ErrOut, "Pulled: %s.\n", figuresOfChanges(changes))
 	ignored, err := local.IgnoredAdditions(ctx, changes)
 	for _, at := range ignored {
 		fmt.Fprintf(o.ErrOut, "Git ignores the new file %q. To commit or push it, use git add --force.\n", at)

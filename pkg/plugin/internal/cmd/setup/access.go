@@ -33,6 +33,7 @@ type access struct {
 	secret, username, header string
 	port                     int32
 	caFile                   string
+	api                      modelAPI
 	// tcp are the values of --tcp, and endpoints are the same after check.
 	tcp       []string
 	endpoints []v1alpha1.TCPEndpoint
@@ -53,6 +54,7 @@ func (a *access) addFlags(flags *pflag.FlagSet) {
 		"It needs a transparent network. Repeat the flag for each host and port")
 	flags.StringVar(&a.caFile, "ca-file", "",
 		"A PEM file with the hosts' certificate authority, if they use a private one")
+	a.api.addFlags(flags)
 }
 
 // check refuses flags that do not go together, and puts the hosts into their usual form.
@@ -62,7 +64,10 @@ func (a *access) check() (err error) {
 		return errors.New("--username and --header say how a credential is sent: name its Secret with --secret")
 	case a.username != "" && a.header != "":
 		return errors.New("give either --username or --header")
-	case len(a.hosts) == 0 && a.hasSettings():
+	case a.api.name != "" && a.secret != "":
+		return errors.New("--secret is for the other hosts, and cannot be combined with --api: name the API's key " +
+			"with --api-secret, and add hosts with a credential afterwards, with kubectl sandbox allow")
+	case len(a.hosts) == 0 && a.hasSettings() && (a.api.name == "" || a.port != 0):
 		return errors.New("--secret, --port and --ca-file apply to named hosts, and not to --internet or --tcp: " +
 			"name at least one")
 	case a.port < 0 || a.port > 65535:
@@ -76,7 +81,7 @@ func (a *access) check() (err error) {
 	}
 	a.hosts = hosts
 	a.endpoints, err = parseEndpoints(a.tcp)
-	return err
+	return cmp.Or(err, a.api.check())
 }
 
 // parseEndpoints reads the values of --tcp. The server's validation checks their hosts.
@@ -115,14 +120,20 @@ func checkTogether(class *v1alpha1.SandboxClassSpec, bound, wanted []*v1alpha1.C
 	return nil
 }
 
-func (a *access) allowsAny() bool { return a.internet || len(a.hosts)+len(a.tcp) > 0 }
+func (a *access) allowsAny() bool {
+	return a.internet || a.api.name != "" || len(a.hosts)+len(a.tcp) > 0
+}
 
 func (a *access) hasSettings() bool { return a.secret != "" || a.port != 0 || a.caFile != "" }
 
-// connections returns one Connection each for the hosts, for plain TCP and for all public hosts, as far as they were
-// asked for. Their names begin with the runtime's, so that no other runtime gets a credential by accident. name, unless
-// it is empty, is that of the first.
+// connections returns one Connection each for the hosts, a model's API, plain TCP and all public hosts, as far as they
+// were asked for. Their names begin with the runtime's, so that no other runtime gets a credential by accident. name,
+// unless it is empty, is that of the first.
 func (a *access) connections(runtime, name string) ([]*v1alpha1.Connection, error) {
+	bundle, err := a.caBundle()
+	if err != nil {
+		return nil, err
+	}
 	var out []*v1alpha1.Connection
 	add := func(suffix string, spec v1alpha1.ConnectionSpec) {
 		out = append(out, &v1alpha1.Connection{
@@ -131,11 +142,15 @@ func (a *access) connections(runtime, name string) ([]*v1alpha1.Connection, erro
 		})
 	}
 	if len(a.hosts) > 0 {
-		spec, err := a.hostsSpec()
+		add(strings.Replace(a.hosts[0], patterns.Wildcard, "any.", 1), a.hostsSpec(bundle))
+	}
+	if a.api.name != "" {
+		spec, err := a.api.spec(runtime)
 		if err != nil {
 			return nil, err
 		}
-		add(strings.Replace(a.hosts[0], patterns.Wildcard, "any.", 1), spec)
+		spec.CABundle = bundle
+		add(a.api.name, spec)
 	}
 	if len(a.endpoints) > 0 {
 		first := a.endpoints[0]
@@ -157,20 +172,25 @@ func (a *access) connections(runtime, name string) ([]*v1alpha1.Connection, erro
 	return out, nil
 }
 
-func (a *access) hostsSpec() (v1alpha1.ConnectionSpec, error) {
-	spec := v1alpha1.ConnectionSpec{ConnectionAccess: v1alpha1.ConnectionAccess{Hosts: a.hosts, Port: a.port}}
-	if a.caFile != "" {
-		bundle, err := os.ReadFile(a.caFile)
-		if err != nil {
-			return spec, fmt.Errorf("reading --ca-file: %w", err)
-		}
-		if len(bundle) == 0 {
-			return spec, fmt.Errorf("--ca-file %s is empty: give a file with PEM certificates", a.caFile)
-		}
-		spec.CABundle = string(bundle)
+func (a *access) caBundle() (string, error) {
+	if a.caFile == "" {
+		return "", nil
 	}
+	bundle, err := os.ReadFile(a.caFile)
+	if err != nil {
+		return "", fmt.Errorf("reading --ca-file: %w", err)
+	}
+	if len(bundle) == 0 {
+		return "", fmt.Errorf("--ca-file %s is empty: give a file with PEM certificates", a.caFile)
+	}
+	return string(bundle), nil
+}
+
+func (a *access) hostsSpec(caBundle string) v1alpha1.ConnectionSpec {
+	spec := v1alpha1.ConnectionSpec{ConnectionAccess: v1alpha1.ConnectionAccess{Hosts: a.hosts, Port: a.port}}
+	spec.CABundle = caBundle
 	if a.secret == "" {
-		return spec, nil
+		return spec
 	}
 	name, key, _ := strings.Cut(a.secret, ":")
 	credential := v1alpha1.Credential{
@@ -184,7 +204,7 @@ func (a *access) hostsSpec() (v1alpha1.ConnectionSpec, error) {
 		credential.Type = v1alpha1.CredentialHeader
 	}
 	spec.Credentials = []v1alpha1.Credential{credential}
-	return spec, nil
+	return spec
 }
 
 // validateConnection finds what the server would refuse, so that init does not apply half of its objects.

@@ -49,6 +49,7 @@ func NewAllowCommand(f *cli.Factory) *cobra.Command {
 		Example: "  kubectl sandbox allow packages.example.com files.example.com\n" +
 			"  kubectl sandbox allow git.example.com --secret git-token --username robot\n" +
 			"  kubectl sandbox allow --tcp git.example.com:22 --tcp db.example.com:5432\n" +
+			"  kubectl sandbox allow --api openai <key.txt\n" +
 			"  kubectl sandbox allow --internet\n" +
 			"  kubectl sandbox allow --transparent-network",
 		Args: cli.Arguments(0, math.MaxInt),
@@ -70,7 +71,7 @@ func (o *allowOptions) run(cmd *cobra.Command, args []string) error {
 	}
 	converts := o.transparent
 	if !o.allowsAny() && !converts {
-		return errors.New("write it as: kubectl sandbox allow HOST..., or give --internet or --tcp")
+		return errors.New("write it as: kubectl sandbox allow HOST..., or give --internet, --api or --tcp")
 	}
 	g, err := o.grantOf(ctx)
 	if err != nil {
@@ -89,7 +90,10 @@ func (o *allowOptions) run(cmd *cobra.Command, args []string) error {
 	if err := checkTogether(&class, g.bound, wanted); err != nil {
 		return err
 	}
-	var changes []change
+	changes, err := o.api.keyChanges(ctx, o.cluster, o.IOStreams, g.runtime.Name)
+	if err != nil {
+		return err
+	}
 	for _, c := range wanted {
 		c.Namespace = o.cluster.Namespace
 		create, err := o.creation(ctx, c)

@@ -64,7 +64,7 @@ type initOptions struct {
 	FullRoot, Snapshots  bool
 	GatewayOnly          bool
 	Reuse                bool
-	Evaluations          bool
+	Evaluations, Work    bool
 	Allowed              allowedSettings
 	impliedOptions
 	volumeOptions
@@ -94,14 +94,23 @@ func (o *initOptions) MaxConcurrent() int {
 // HasWorkspace reports whether the class has a workspace, for a project or for a pause to keep. Full root,
 // snapshots and reuse rule one out.
 func (o *initOptions) HasWorkspace() bool {
-	return o.Project != "" || o.E2B && !o.FullRoot && !o.Snapshots && !o.Reuse
+	return o.TargetPath() != "" || o.E2B && !o.FullRoot && !o.Snapshots && !o.Reuse
 }
 
 // TransparentNetwork reports whether the class gets that field.
 func (o *initOptions) TransparentNetwork() bool { return o.access.transparent }
 
-// ProjectPath returns the project's directory on the workspace volume.
-func (o *initOptions) ProjectPath() string { return "projects/" + o.Project }
+// TargetPath returns the directory on the workspace volume of the project, or of all folders of work; empty if there
+// is neither.
+func (o *initOptions) TargetPath() string {
+	switch {
+	case o.Work:
+		return "folders/" + o.Name
+	case o.Project != "":
+		return "projects/" + o.Project
+	}
+	return ""
+}
 
 // RequestedMemory returns the memory that a sandbox with full root requests. Larger sandboxes keep this proportion.
 func (o *initOptions) RequestedMemory() string {
@@ -136,6 +145,7 @@ func NewInitCommand(f *cli.Factory) *cobra.Command {
 			"  kubectl sandbox init machines --full-root --snapshots --apply\n" +
 			"  kubectl sandbox init --volume datasets --volume cache:/cache:rw --max-gpus 1 --apply\n" +
 			"  kubectl sandbox init --project shop --apply\n" +
+			"  kubectl sandbox init --work --image registry.example.com/agents --api anthropic --apply <key.txt\n" +
 			"  kubectl sandbox init >sandbox.yaml",
 		RunE: f.Connected(&o.cluster, o.run),
 	}
@@ -157,6 +167,9 @@ func NewInitCommand(f *cli.Factory) *cobra.Command {
 		"Start each sandbox with a copy of the project of this `NAME` in /work. "+
 			"Its changes reach the project only when somebody approves them, .gitignore applies, "+
 			"and text files are merged")
+	cmd.Flags().BoolVar(&o.Work, "work", false, "Prepare the namespace for kubectl sandbox work. It implies "+
+		"--gateway-only and, for a new class, --transparent-network. The default name is work, and a run may use "+
+		"4 CPUs and 4Gi of memory")
 	o.Allowed.addFlags(cmd.Flags())
 	o.addVolumeFlags(cmd.Flags())
 	o.addEvaluationsFlags(cmd.Flags())
@@ -190,7 +203,8 @@ func (o *initOptions) complete(flags *pflag.FlagSet) (err error) {
 	if problems := validation.IsDNS1123Label(o.Name); len(problems) > 0 {
 		return fmt.Errorf("--name is %q: %s", o.Name, problems[0])
 	}
-	if err := cmp.Or(o.completeEvaluations(flags), o.completeGroups(flags), o.checkProject(flags)); err != nil {
+	err = cmp.Or(o.completeWork(flags), o.completeEvaluations(flags), o.completeGroups(flags), o.checkProject(flags))
+	if err != nil {
 		return err
 	}
 	if o.Reuse && !o.GatewayOnly && flags.Changed("gateway-only") {
@@ -263,6 +277,8 @@ func (o *initOptions) run(cmd *cobra.Command, args []string) error {
 			return errors.New("give the name either as an argument or as --name")
 		}
 		o.Name = args[0]
+	} else if o.Work && !cmd.Flags().Changed("name") {
+		o.Name = workName
 	}
 	if err := o.complete(cmd.Flags()); err != nil {
 		return err
@@ -314,8 +330,22 @@ func (o *initOptions) run(cmd *cobra.Command, args []string) error {
 		_, err := objects.WriteTo(o.Out)
 		return err
 	}
+	if err := o.storeKey(cmd.Context()); err != nil {
+		return err
+	}
 	// Its own field manager, so that what somebody else has set is a conflict, and is not overwritten.
 	return o.kubectl.Run(cmd, objects, "apply", "--server-side", "--field-manager=kubectl-sandbox", "--filename=-")
+}
+
+func (o *initOptions) storeKey(ctx context.Context) error {
+	changes, err := o.access.api.keyChanges(ctx, o.cluster, o.IOStreams, o.Name)
+	for _, c := range changes {
+		if err := c.apply(ctx, o.cluster.Objects); err != nil {
+			return err
+		}
+		fmt.Fprintln(o.Out, c.done)
+	}
+	return err
 }
 
 // awaitServer waits until kubectl can find the server's kinds, because init mostly follows the installation at once.

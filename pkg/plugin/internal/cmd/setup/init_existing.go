@@ -25,7 +25,7 @@ func (o *initOptions) followExisting(ctx context.Context, flags *pflag.FlagSet) 
 		return fmt.Errorf("looking for an existing class: %w", err)
 	}
 	if !flags.Changed(transparentFlag) {
-		o.followExistingNetwork(ctx, class.Spec.TransparentNetwork || o.Evaluations && err != nil)
+		o.followExistingNetwork(ctx, class.Spec.TransparentNetwork || (o.Evaluations || o.Work) && err != nil)
 	}
 	if !o.FullRoot && !o.Snapshots && !o.HasWorkspace() {
 		return nil
@@ -38,7 +38,7 @@ func (o *initOptions) followExisting(ctx context.Context, flags *pflag.FlagSet) 
 		o.impliedOptions = impliedOptions{class.Spec.Hostname, tools.RemoveStaleLocks, tools.GitBaseline}
 		return o.checkNoConversion(class)
 	}
-	o.impliedOptions = impliedOptions{RemoveStaleLocks: o.Snapshots, GitBaseline: o.Project != ""}
+	o.impliedOptions = impliedOptions{RemoveStaleLocks: o.Snapshots, GitBaseline: o.TargetPath() != ""}
 	if o.Snapshots || o.HasWorkspace() { // their files outlive a pod
 		o.Hostname = "sandbox"
 	}
@@ -72,6 +72,8 @@ func (o *initOptions) checkNoConversion(class *v1alpha1.SandboxClass) error {
 		return fmt.Errorf(refusal, class.Name, "full root")
 	case o.Snapshots && !class.Spec.Snapshots:
 		return fmt.Errorf(refusal, class.Name, "snapshots")
+	case o.Work && class.Spec.Projects == nil:
+		return fmt.Errorf(refusal, class.Name, "projects")
 	case o.Project != "" && (class.Spec.Filesystem == nil || class.Spec.Filesystem.Workspace == nil):
 		return fmt.Errorf(refusal, class.Name, "a workspace")
 	}

@@ -28,8 +28,8 @@ const omniaHint = `This cluster has Omnia, so init leaves out the ToolRegistry a
 {{- if .Allowed.Groups}}
       maxInstances: {{.MaxMembers}}
 {{- end}}
-{{- if .Project}}
-      targetPath: {{.ProjectPath}}
+{{- with .TargetPath}}
+      targetPath: {{.}}
 {{- end}}
 
 and to the spec of the AgentRuntime that refers to it:

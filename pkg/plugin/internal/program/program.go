@@ -1,0 +1,194 @@
+// Package program connects the user's terminal or pipes to a program that a sandbox's tool server runs. The tool server
+// keeps the program and its latest output, so the connection may break, and another process may take over.
+package program
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"net/http"
+	"os"
+	"sync"
+	"time"
+
+	"connectrpc.com/connect"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+	"k8s.io/utils/clock"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/poll"
+	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/terminal"
+)
+
+var (
+	// ErrLost means that the sandbox no longer knows the program, because it has restarted.
+	ErrLost = errors.New("the sandbox has restarted, and lost the program")
+	// ErrNotStarted is part of the error for a command that the sandbox cannot run.
+	ErrNotStarted = errors.New("the program did not start")
+)
+
+// State is what another process needs to take a program over.
+type State struct {
+	Command []string `json:"command"`
+	// Terminal is true if the program has a terminal instead of pipes.
+	Terminal bool `json:"terminal"`
+	Started  bool `json:"started"`
+	// Fed is true once the program may have got some of its standard input, and FedAll once it has got all.
+	Fed    bool `json:"fed"`
+	FedAll bool `json:"fedAll"`
+	// Modes maps each escape sequence by which the program has switched on a mode to the one that switches it off.
+	Modes map[string]string `json:"modes"`
+}
+
+// Program is the one program of a sandbox.
+type Program struct {
+	genericiooptions.IOStreams
+	*State
+	// Save stores the State.
+	Save       func() error
+	Input      *terminal.Input
+	ToolServer http.RoundTripper
+	// HasEnded reports whether the sandbox is known to be gone.
+	HasEnded func(context.Context) bool
+	// Timeout is how long Run tries to connect again.
+	Timeout time.Duration
+	Clock   clock.Clock
+	// Dropped is how many bytes of output Run has left out, because the sandbox no longer had them.
+	Dropped int64
+
+	offset    int64 // of the next output
+	feeding   bool
+	feeder    sync.WaitGroup
+	failingAt time.Time // zero while there is a connection
+}
+
+// Run starts the program unless it has been started, and stays connected until it exits.
+func (p *Program) Run(ctx context.Context) (*Exit, error) {
+	ctx, abort := context.WithCancelCause(ctx)
+	defer p.feeder.Wait()
+	defer abort(nil)
+	if p.Fed && !p.FedAll {
+		fmt.Fprintln(p.ErrOut, "Warning: the program's input was cut off, and this command's input is added to it.")
+	}
+	if !p.Terminal && terminal.Width(p.ErrOut) >= 0 {
+		defer fmt.Fprint(p.ErrOut, plainText)
+	}
+	progress := terminal.NewProgress(p.ErrOut)
+	defer progress.Show("")
+	for {
+		exit, err := p.follow(ctx, abort, progress)
+		switch {
+		case exit != nil, errors.Is(err, ErrLost), errors.Is(err, ErrNotStarted):
+			return exit, err
+		case ctx.Err() != nil:
+			return nil, context.Cause(ctx)
+		case p.failingAt.IsZero():
+			p.failingAt = p.Clock.Now()
+		case p.HasEnded(ctx) || p.Clock.Since(p.failingAt) >= p.Timeout:
+			return nil, fmt.Errorf("the sandbox cannot be reached: %w", err)
+		default:
+			progress.Show("Connecting again: " + err.Error())
+		}
+		_ = poll.Sleep(ctx, p.Clock, poll.Interval) // the next attempt notices the end of ctx
+	}
+}
+
+// Interrupt does what Ctrl-C does to a local program.
+func (p *Program) Interrupt(ctx context.Context) error {
+	return p.call(ctx, "SendSignal", message{"signal": "SIGINT"})
+}
+
+// follow copies the program's output for as long as one connection lasts. abort ends Run.
+func (p *Program) follow(run context.Context, abort context.CancelCauseFunc, progress *terminal.Progress) (*Exit, error) {
+	ctx, cancel := context.WithCancel(run)
+	defer cancel()
+	stream, backlogEnd, err := p.attach(ctx)
+	if err != nil {
+		return nil, err
+	}
+	progress.Show("")
+	p.failingAt = time.Time{}
+	start := stream.Msg().Event.Start
+	p.offset = start.Offset
+	out := p.Out
+	if p.Terminal && terminal.IsInteractive(p.In, p.Out) {
+		s, err := p.openScreen(ctx, backlogEnd-p.offset)
+		if err != nil {
+			abort(err)
+			return nil, err
+		}
+		defer s.close()
+		out = s
+	} else {
+		p.Dropped += start.Missed
+	}
+	if !p.Terminal && !p.feeding {
+		p.feeding = true
+		p.feeder.Go(func() { p.feed(run, abort) })
+	}
+	for stream.Receive() {
+		e := stream.Msg().Event
+		if e.End != nil {
+			return e.End, nil
+		}
+		err := cmp.Or(p.deliver(out, e.Data.Stdout), p.deliver(p.ErrOut, e.Data.Stderr), p.deliver(out, e.Data.PTY))
+		if err != nil {
+			abort(err)
+		}
+	}
+	return nil, brokenOff(stream)
+}
+
+func (p *Program) deliver(to io.Writer, data []byte) (err error) {
+	if len(data) > 0 {
+		p.offset += int64(len(data))
+		_, err = to.Write(data)
+	}
+	return err
+}
+
+// attach returns the program's events, and the offset up to which it has written its output already.
+func (p *Program) attach(ctx context.Context) (stream *events, backlogEnd int64, err error) {
+	peek, stopPeeking := context.WithCancel(ctx)
+	stream, err = p.connect(peek, math.MaxInt64)
+	stopPeeking()
+	switch {
+	case err == nil:
+		backlogEnd = stream.Msg().Event.Start.Offset
+		stream, err = p.connect(ctx, p.offset)
+	case !isAnswer(err, connect.CodeNotFound):
+	case p.Started:
+		err = ErrLost
+	default:
+		stream, err = p.start(ctx)
+	}
+	if err != nil || p.Started {
+		return stream, backlogEnd, err
+	}
+	p.Started = true
+	return stream, backlogEnd, p.Save()
+}
+
+func (p *Program) start(ctx context.Context) (*events, error) {
+	process := message{"cmd": p.Command[0], "args": p.Command[1:]}
+	request := message{"process": process, "tag": tag, "largeBuffer": !p.Terminal}
+	if p.Terminal {
+		request["pty"] = ptyOf(sizeOf(p.Out))
+		// Images seldom have the terminfo entry of the user's own terminal.
+		process["envs"] = message{"TERM": "xterm-256color", "COLORTERM": os.Getenv("COLORTERM")}
+	}
+	stream, err := p.open(ctx, "Start", request)
+	if refusal, ok := errors.AsType[*connect.Error](err); ok && isAnswer(err, connect.CodeInvalidArgument) {
+		return nil, fmt.Errorf("%w: %s", ErrNotStarted, refusal.Message())
+	}
+	return stream, err
+}
+
+// isAnswer reports whether the tool server itself has answered with this code.
+func isAnswer(err error, code connect.Code) bool {
+	return connect.IsWireError(err) && connect.CodeOf(err) == code
+}
+
+func brokenOff(stream *events) error { return cmp.Or(stream.Err(), io.ErrUnexpectedEOF) }
