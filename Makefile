@@ -107,7 +107,7 @@ $(filter-out test-oldest-kubernetes test-services,$(FOLDER_SUITES)): test-%: tes
 
 test-approval test-full-root test-groups test-hosts test-images test-reuse test-smoke test-snapshots test-templates test-volumes: SUITE_ARGS := -parallel=4
 test-install: SUITE_ARGS := ./test/monitoring -p=1
-test-network: SUITE_ARGS := -parallel=3
+test-network test-work: SUITE_ARGS := -parallel=3
 test-upgrade-format-%: SUITE_ARGS := -earlier
 
 # The suites of make test, beside verify-quick.
@@ -214,6 +214,7 @@ test-docker-tasks: ## Do the same with our own tasks (TEST_TASKS=pattern chooses
 test-docker: test-docker-cpython test-docker-tasks ## Run both comparisons with Docker
 
 test-approval: ## Test proposals, merges, push and pull in real pods, and try to get around an approval
+test-work: ## Run programs on a folder from scripts and in tmux, and Claude Code, Codex and OpenCode with a mock model
 test-accounting: ## Follow the page on monitoring: who ran what, what each team used, and why sandboxes ended
 test-manual: ## Follow the pages of the manual
 test-release: ## Install, use, upgrade and remove a release, by install.yaml and by the chart

@@ -36,6 +36,7 @@ jobs:
           - test-full-root
           - test-groups
           - test-volumes
+          - test-work
           - test-gpus
           - test-hosts
           - test-network

@@ -64,7 +64,7 @@ var parts = []stage{
 			"test-snapshots", "test-templates", "test-approval", "test-snapshot-store", "test-upgrade-format-4",
 			"test-quickstart", "test-scores", "test-oracles", "test-reuse", "test-inspect-reuse", "test-hosts",
 			"test-network", "test-groups", "test-services", "test-upgrade-format-5", "test-docker-cpython",
-			"test-docker-tasks", "test-volumes", "test-gpus", "verify-slow"),
+			"test-docker-tasks", "test-volumes", "test-gpus", "test-work", "verify-slow"),
 		slices.Concat(
 			onSideClusters("integration", "property", "test-isolation", "test-chaos", "test-ha", "test-doctor",
 				"test-snapshot-faults", "test-suspension-faults", "test-images", "test-handovers", "property-reuse"),

@@ -30,6 +30,7 @@ patches:
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: --insecure-egress-test-hosts=forum.example.com=203.0.113.10}
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: --insecure-egress-test-hosts=git.example.com=203.0.113.10}
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: --insecure-egress-test-hosts=packages.example.com=203.0.113.10}
+      - {op: add, path: /spec/template/spec/containers/0/args/-, value: --insecure-egress-test-hosts=llm.example.com=203.0.113.10}
   # Previews, for a browser on this machine while kubectl port-forward leads port 8080 to the gateway.
   - target: {kind: StatefulSet, name: sandbox-apiserver}
     patch: |

@@ -114,13 +114,16 @@ func (n installed) init(ctx context.Context, runtime string, flags ...string) er
 
 // runPlugin runs kubectl sandbox in the field's namespace.
 func (n installed) runPlugin(ctx context.Context, args ...string) error {
-	args = append([]string{"--namespace=" + n.namespace}, args...)
-	cmd := exec.CommandContext(ctx, n.plugin, args...)
-	cmd.Env = append(os.Environ(), "KUBECONFIG="+n.Info.Kubeconfig(), "PATH="+filepath.Dir(n.Info.Bin("kubectl"))+":"+os.Getenv("PATH"))
-	if output, err := cmd.CombinedOutput(); err != nil {
+	if output, err := n.pluginCommand(ctx, args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("kubectl sandbox %s: %w\n%s", strings.Join(args, " "), err, output)
 	}
 	return nil
+}
+
+func (n installed) pluginCommand(ctx context.Context, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, n.plugin, append([]string{"--namespace=" + n.namespace}, args...)...)
+	cmd.Env = append(os.Environ(), "KUBECONFIG="+n.Info.Kubeconfig(), "PATH="+filepath.Dir(n.Info.Bin("kubectl"))+":"+os.Getenv("PATH"))
+	return cmd
 }
 
 func (n installed) callerOf(ctx context.Context, runtime string) (framework.ToolCaller, error) {

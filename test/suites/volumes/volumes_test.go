@@ -145,6 +145,8 @@ func doctorMountsEach(e actor.Evaluator) {
 	inits(e, "--volume data:/data:optional --image-volume files:/data:optional="+dataImage)
 	const doctor = "kubectl sandbox doctor | grep -A1 Volumes"
 	assert.Regexp(e.T, `passed +Volumes +sandboxes have mounted all volumes \(volumes: 2, classes: 1\)`, e.Prints(doctor))
+	inits(e, "--work --volume data")
+	assert.Regexp(e.T, `passed +Volumes .*\(volumes: 3, classes: 2\)`, e.Prints(doctor))
 	e.AllowVolume(e.T, e.NS, "data", v1alpha1.MountReadWrite)
 	inits(e, "--volume data:rw")
 	assert.Regexp(e.T, "FAILED +Volumes +SandboxClass my-agent-shell .* volume data is ReadWrite, but", e.Prints(doctor))
