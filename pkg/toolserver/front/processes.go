@@ -79,9 +79,10 @@ type processEvent struct {
 
 type startEvent struct {
 	PID int `json:"pid"`
-	// Offset and Missed are ours, and only sent to a caller who gave an offset.
-	Offset int64 `json:"offset,omitempty"`
-	Missed int64 `json:"missed,omitempty"`
+	// The other fields are ours, and only sent to a caller who gave an offset.
+	Offset  int64 `json:"offset,omitempty"`
+	Missed  int64 `json:"missed,omitempty"`
+	Backlog int64 `json:"backlog,omitempty"`
 }
 
 type endEvent struct {
@@ -162,7 +163,7 @@ func (f *Front) attach(ctx context.Context, request *connect.Request[processRequ
 	first := []processEvent{{Start: &startEvent{PID: p.PID}}}
 	switch {
 	case offset != process.Unread:
-		first[0].Start.Offset, first[0].Start.Missed = reader.Start, reader.Missed
+		first[0].Start = &startEvent{PID: p.PID, Offset: reader.Start, Missed: reader.Missed, Backlog: reader.Backlog}
 	case reader.Missed > 0: // E2B's events have no field for it
 		notice := fmt.Appendf(nil, "[%d bytes of earlier output were dropped]\n", reader.Missed)
 		first = append(first, dataOf(process.Stderr, notice))

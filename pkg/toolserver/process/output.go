@@ -140,6 +140,8 @@ const Unread int64 = -1
 type Reader struct {
 	// Start is the offset at which it began, and Missed is how many bytes before that it asked for in vain.
 	Start, Missed int64
+	// Backlog is how many bytes from Start on had been written when it was attached.
+	Backlog int64
 
 	output *output
 	offset int64
@@ -152,7 +154,7 @@ func (o *output) attach(offset int64) *Reader {
 		offset = o.taken
 	}
 	start := min(max(offset, o.start), o.end)
-	r := &Reader{Start: start, Missed: max(start-offset, 0), output: o, offset: start}
+	r := &Reader{Start: start, Missed: max(start-offset, 0), Backlog: o.end - start, output: o, offset: start}
 	o.readers[r] = struct{}{}
 	return r
 }

@@ -84,6 +84,7 @@ func TestOutput_AnAttachedReaderGetsAll_AndALateOneIsToldWhatItMissed(t *testing
 	kept := len(readAll(t, late))
 	assert.LessOrEqual(t, kept, BufferSize)
 	assert.EqualValues(t, size-kept, late.Missed)
+	assert.EqualValues(t, kept, late.Backlog)
 	assert.Len(t, readAll(t, p.Attach(size-5)), 5)
 	assert.Empty(t, readAll(t, p.Attach(Unread)))
 }

@@ -60,7 +60,7 @@ func All() []Scenario {
 		{ID: "volume", About: "a first command from a pool with a data volume of 1 GiB, beside one without", own: true,
 			realNode: true, full: true, play: whenInstalled(part{[]string{fmt.Sprint("--pool=", poolSize)}, installed.dataVolume})},
 		{ID: "work", About: "kubectl sandbox work on a repository of 2,000 files, beside a cold start", own: true,
-			realNode: true, play: whenInstalled(part{play: installed.work})},
+			realNode: true, full: true, play: whenInstalled(part{play: installed.work})},
 		{ID: "further", About: "further commands through the gateway, of one conversation and of 200, on the default installation", own: true, realNode: true,
 			full: true, play: whenInstalled(part{[]string{"--gateway-only"}, installed.furtherCommands})},
 		{ID: "calllog", About: "a command through a gateway with the log of calls, beside one without", own: true,

@@ -117,11 +117,11 @@ func worksInATerminal(d developer) {
 	assert.Empty(d.T, d.status())
 	d.runs("echo '# mine' >>price.py") // after the review
 	term.types("y")
-	d.T.Log(term.sees("exit 1"))
+	d.T.Log(term.sees("(?s)U  price.py.*your own versions.*exit 5"))
 	assert.Equal(d.T, "M price.py\n?? a\n?? price.py.conflict-1", d.status())
 	assert.Equal(d.T, "max", d.runs("grep -oE 'max|sum' price.py"))
 	d.awaitsNoSandbox()
-	assert.Contains(d.T, d.runs("work"), "No run or proposal waits")
+	assert.Contains(d.T, d.runs("work"), "nothing to continue")
 }
 
 func asksWhichRun(d developer) {
@@ -136,9 +136,8 @@ func asksWhichRun(d developer) {
 	for _, term := range terms {
 		term.killsPlugin()
 	}
-	listed := d.fails(command + " </dev/null")
-	assert.Regexp(d.T, `(?s)1  work-.*2  work-.*--resume NAME`, listed)
-	assert.Contains(d.T, d.runs("work -- true"), "also wait: 2")
+	assert.Regexp(d.T, `(?s)1  work-.*2  work-.*no such run`, d.fails("work --resume other"))
+	assert.Regexp(d.T, `(?s)also wait: 2.*\nnew-0`, d.runs("echo 'echo new-$?' | "+command), "a script cannot type")
 
 	first := d.opensTerminal(command)
 	first.answers(`Which one.*\[1/2/new\]`, "2")
@@ -154,6 +153,8 @@ func asksWhichRun(d developer) {
 	second.presses("C-c")
 	second.sees("(?s)waits. To decide.*exit 130")
 	assert.Equal(d.T, "?? "+name, d.status())
-	d.runs("work --changes approve")
+	third := regexp.MustCompile(`--resume \S+`).FindString(d.runs("work -- touch three"))
+	assert.Contains(d.T, d.fails("work --changes approve"), "--resume NAME")
+	d.runs("work --changes reject " + third + "; work --changes approve")
 	assert.Equal(d.T, "?? one\n?? two", d.status())
 }

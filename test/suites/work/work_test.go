@@ -102,13 +102,13 @@ func runsFromAScript(d developer) {
 	assert.Equal(d.T, "M price.py", d.status())
 
 	d.runs(`head -c 30M /dev/urandom >~/big; work -- cat <~/big | cmp - ~/big`)
-	d.runs(`work --changes approve -- sh -c 'rm numbers *.py; mkdir a; echo "$0" >"a/b c"; chmod +x a/*' '$(x)'`)
+	d.runs(`yes | work --changes approve -- sh -c 'head -1; rm numbers *.py; mkdir a; echo "$0" >"a/b c"; chmod +x a/*' '$(x)'`)
 	assert.Equal(d.T, ".env\n.git\n.gitignore\na\n$(x)", d.runs(`ls -A; test -x a/*; cat a/*`))
 
 	assert.Regexp(d.T, `(?s)no program "claude".*npm install.*\n127$`, d.runs("work -- claude || echo $?"))
 	assert.Contains(d.T, d.fails("work --keep 25h -- true"), "keepUntil")
 	d.awaitsNoSandbox()
-	assert.Contains(d.T, d.runs("work"), "No run or proposal waits")
+	assert.Contains(d.T, d.runs("work"), "nothing to continue")
 }
 
 func keepsAHomeForEachUserAndFolder(d developer) {
@@ -140,7 +140,7 @@ func overwritesNoEdit(d developer) {
 	assert.Equal(d.T, "return min(prices)\nreturn sum(prices)\nmine\ntheirs\n# mine\none\nnine", d.runs(
 		`grep -ho 'return.*' price.py price.py.conflict-*; cat new new.conflict-*; tail -1 test_price.py; grep n numbers`))
 	d.awaitsNoSandbox()
-	assert.Contains(d.T, d.runs("work"), "No run or proposal waits")
+	assert.Contains(d.T, d.runs("work"), "nothing to continue")
 }
 
 func followsDecisionsMadeElsewhere(d developer) {
@@ -160,10 +160,17 @@ func followsDecisionsMadeElsewhere(d developer) {
 	term.answers("Write them into the folder?", "no")
 	term.sees("exit 0")
 	assert.Equal(d.T, "?? mine", d.status())
+
+	d.runs("work -- touch a b c d e f g h")
+	approve(d.Person)
+	d.Does(`volume=$(kubectl get pv -o jsonpath={.spec.hostPath.path} $(kubectl get pvc -n $NS -o jsonpath={..volumeName}))
+		rm -r "${volume:?}/folders/work"`)
+	assert.Contains(d.T, d.runs("work -- test -e mine"), "has lost the folder's project")
+	assert.Equal(d.T, "?? mine", d.status())
 }
 
 // waitsForGo prints a line before and after somebody has created /tmp/go.
-const waitsForGo = `work --changes approve -- sh -c 'trap "echo interrupted; exit 4" INT; echo before
+const waitsForGo = `work --changes approve -- sh -c 'trap "echo interrupted; touch half; exit 0" INT; cat; echo before
 	until [ -e /tmp/go ]; do sleep 0.1; done; echo after; echo $$ >>done'`
 
 func survivesAKilledScript(d developer) {
@@ -178,11 +185,14 @@ func survivesAKilledScript(d developer) {
 	signals("KILL", begins())
 	signals("HUP", begins())
 	d.inSandbox("touch /tmp/go")
+	assert.Contains(d.T, d.fails("echo other | "+waitsForGo), "has got other input")
 	assert.Equal(d.T, "before\nafter\n1", d.runs(waitsForGo+" 2>/dev/null; wc -l <done"))
 	d.awaitsNoSandbox()
 
 	signals("INT", begins())
-	assert.Equal(d.T, "before\ninterrupted\n4", d.runs("work 2>/dev/null || echo $?"))
+	assert.Equal(d.T, "before\ninterrupted\n1", d.runs("work --changes approve 2>/dev/null || echo $?"))
+	assert.Equal(d.T, "?? done", d.status(), "what was interrupted is not approved")
+	assert.Contains(d.T, d.runs("work --changes reject"), "A  half")
 	d.awaitsNoSandbox()
 
 	cmd, _, _ := d.Begins(d.inShop(`exec kubectl sandbox work -n $NS -- sh -c 'echo before

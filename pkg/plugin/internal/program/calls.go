@@ -20,7 +20,7 @@ type message map[string]any
 type response struct{ Event event }
 
 type event struct {
-	Start *struct{ Offset, Missed int64 }
+	Start *struct{ Offset, Missed, Backlog int64 }
 	Data  struct{ Stdout, Stderr, PTY []byte }
 	End   *Exit
 }
@@ -29,6 +29,8 @@ type event struct {
 type Exit struct {
 	Code        int `json:"exitCode"`
 	OutOfMemory bool
+	// OutputMayBeMissing is true if a child of the program still had its output open.
+	OutputMayBeMissing bool
 	// Notice names the hosts that the sandbox was refused.
 	Notice string
 }
@@ -58,10 +60,6 @@ func (p *Program) open(ctx context.Context, procedure string, request message) (
 		return nil, brokenOff(stream)
 	}
 	return stream, nil
-}
-
-func (p *Program) connect(ctx context.Context, offset int64) (*events, error) {
-	return p.open(ctx, "Connect", message{"process": message{"tag": tag}, "offset": offset})
 }
 
 func ptyOf(columns, rows int) message { return message{"size": message{"cols": columns, "rows": rows}} }

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"net/http"
 	"os"
 	"sync"
@@ -35,12 +34,17 @@ type State struct {
 	// Terminal is true if the program has a terminal instead of pipes.
 	Terminal bool `json:"terminal"`
 	Started  bool `json:"started"`
-	// Fed is true once the program may have got some of its standard input, and FedAll once it has got all.
-	Fed    bool `json:"fed"`
-	FedAll bool `json:"fedAll"`
+	// Fed is true once the program may have got some of its standard input. InputSum is set once it has got all.
+	Fed      bool   `json:"fed"`
+	InputSum []byte `json:"inputSum"`
+	// Interrupted is true if the user has pressed Ctrl-C, and the program has pipes.
+	Interrupted bool `json:"interrupted"`
 	// Modes maps each escape sequence by which the program has switched on a mode to the one that switches it off.
 	Modes map[string]string `json:"modes"`
 }
+
+// IsCutShort reports whether the program was interrupted, or has got only a part of its input.
+func (s *State) IsCutShort() bool { return s.Interrupted || s.Fed && s.InputSum == nil }
 
 // Program is the one program of a sandbox.
 type Program struct {
@@ -65,20 +69,23 @@ type Program struct {
 }
 
 // Run starts the program unless it has been started, and stays connected until it exits.
-func (p *Program) Run(ctx context.Context) (*Exit, error) {
+func (p *Program) Run(ctx context.Context) (exit *Exit, err error) {
 	ctx, abort := context.WithCancelCause(ctx)
-	defer p.feeder.Wait()
-	defer abort(nil)
-	if p.Fed && !p.FedAll {
-		fmt.Fprintln(p.ErrOut, "Warning: the program's input was cut off, and this command's input is added to it.")
-	}
+	wasFed := p.Fed
+	defer func() {
+		abort(nil)
+		p.feeder.Wait()
+		if exit != nil && p.InputSum == nil { // it has not waited for the rest of this process's input
+			p.Fed = wasFed
+		}
+	}()
 	if !p.Terminal && terminal.Width(p.ErrOut) >= 0 {
 		defer fmt.Fprint(p.ErrOut, plainText)
 	}
 	progress := terminal.NewProgress(p.ErrOut)
 	defer progress.Show("")
 	for {
-		exit, err := p.follow(ctx, abort, progress)
+		exit, err = p.follow(ctx, abort, progress)
 		switch {
 		case exit != nil, errors.Is(err, ErrLost), errors.Is(err, ErrNotStarted):
 			return exit, err
@@ -97,14 +104,16 @@ func (p *Program) Run(ctx context.Context) (*Exit, error) {
 
 // Interrupt does what Ctrl-C does to a local program.
 func (p *Program) Interrupt(ctx context.Context) error {
-	return p.call(ctx, "SendSignal", message{"signal": "SIGINT"})
+	p.Interrupted = true
+	return errors.Join(p.Save(), p.call(ctx, "SendSignal", message{"signal": "SIGINT"}))
 }
 
 // follow copies the program's output for as long as one connection lasts. abort ends Run.
-func (p *Program) follow(run context.Context, abort context.CancelCauseFunc, progress *terminal.Progress) (*Exit, error) {
+func (p *Program) follow(run context.Context, abort context.CancelCauseFunc,
+	progress *terminal.Progress) (*Exit, error) {
 	ctx, cancel := context.WithCancel(run)
 	defer cancel()
-	stream, backlogEnd, err := p.attach(ctx)
+	stream, err := p.attach(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +123,7 @@ func (p *Program) follow(run context.Context, abort context.CancelCauseFunc, pro
 	p.offset = start.Offset
 	out := p.Out
 	if p.Terminal && terminal.IsInteractive(p.In, p.Out) {
-		s, err := p.openScreen(ctx, backlogEnd-p.offset)
+		s, err := p.openScreen(ctx, start.Backlog)
 		if err != nil {
 			abort(err)
 			return nil, err
@@ -149,26 +158,20 @@ func (p *Program) deliver(to io.Writer, data []byte) (err error) {
 	return err
 }
 
-// attach returns the program's events, and the offset up to which it has written its output already.
-func (p *Program) attach(ctx context.Context) (stream *events, backlogEnd int64, err error) {
-	peek, stopPeeking := context.WithCancel(ctx)
-	stream, err = p.connect(peek, math.MaxInt64)
-	stopPeeking()
-	switch {
-	case err == nil:
-		backlogEnd = stream.Msg().Event.Start.Offset
-		stream, err = p.connect(ctx, p.offset)
-	case !isAnswer(err, connect.CodeNotFound):
-	case p.Started:
-		err = ErrLost
-	default:
+// attach returns the program's events.
+func (p *Program) attach(ctx context.Context) (*events, error) {
+	stream, err := p.open(ctx, "Connect", message{"process": message{"tag": tag}, "offset": p.offset})
+	if isAnswer(err, connect.CodeNotFound) {
+		if p.Started {
+			return nil, ErrLost
+		}
 		stream, err = p.start(ctx)
 	}
 	if err != nil || p.Started {
-		return stream, backlogEnd, err
+		return stream, err
 	}
 	p.Started = true
-	return stream, backlogEnd, p.Save()
+	return stream, p.Save()
 }
 
 func (p *Program) start(ctx context.Context) (*events, error) {

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/signal"
 	"slices"
 	"strings"
 	"time"
@@ -19,7 +17,6 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
-	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/acquire"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cli"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
@@ -38,6 +35,9 @@ const keepInterval = time.Minute
 // notFoundCode is a shell's exit code for a command that does not exist.
 const notFoundCode = 127
 
+var errConflicted = errors.New(
+	"your own versions of the files in conflict were kept: compare them with any *.conflict-* files")
+
 type workOptions struct {
 	// printer prints to stderr, because stdout is the program's.
 	printer
@@ -47,6 +47,8 @@ type workOptions struct {
 	folder  *workFolder
 	// conflicted is true once a file was not written, because the user had changed it.
 	conflicted bool
+	// isRepeated is true if a run can only have been chosen for having the same command.
+	isRepeated bool
 
 	runtime, changes, resume string
 	isNew                    bool
@@ -91,7 +93,13 @@ func (o *workOptions) run(cmd *cobra.Command, command []string) error {
 	case !utf8.ValidString(strings.Join(command, " ")):
 		return errors.New("the command is not valid UTF-8: pass other bytes in a file, or on standard input")
 	}
+	o.isRepeated = len(command) > 0 && o.resume == ""
 	err := o.work(cmd.Context(), command)
+	exit, hasExited := errors.AsType[cli.ExitError](err)
+	if o.conflicted && (err == nil || hasExited) {
+		exit.Err = errors.Join(exit.Err, errConflicted) // a script must not take the folder for finished
+		return exit
+	}
 	if apierrors.ReasonForError(err) == metav1.StatusReasonForbidden {
 		return fmt.Errorf("%w\nThis command needs three roles, which an administrator grants with:\n"+
 			"  for role in operator approver project-editor; do kubectl create rolebinding USER-$role -n %s "+
@@ -112,13 +120,13 @@ func (o *workOptions) work(ctx context.Context, command []string) (err error) {
 		return o.decide(ctx, proposal, o.changes)
 	case r != nil:
 	case len(command) == 0:
-		fmt.Fprintln(o.ErrOut, "No run or proposal waits in this folder. To start one, name a program after --.")
+		fmt.Fprintln(o.ErrOut, "There is nothing to continue. To start a run, name a program after --.")
 		return o.locked(ctx, o.pullApproved)
 	default:
 		if err := o.locked(ctx, o.pushFolder); err != nil {
 			return err
 		}
-		if r, err = newRun(o.folder.state, command, terminal.IsInteractive(o.In, o.streams.Out)); err != nil {
+		if r, err = newRun(o.folder.state, command, o.hasTerminal()); err != nil {
 			return err
 		}
 	}
@@ -150,17 +158,23 @@ func (o *workOptions) carryOut(ctx context.Context, r *run) error {
 		return o.leave(r, err)
 	}
 	proposal, err := o.propose(ctx, sandbox)
+	if _, isRefused := errors.AsType[*sandboxclient.PromotionError](err); isRefused {
+		err = fmt.Errorf("%w\nWith the role edit, you can remove files from the copy: kubectl sandbox shell %s -n %s",
+			err, sandbox.Name, o.cluster.Namespace)
+	}
 	if err != nil {
-		return o.leave(r, fmt.Errorf("%w\nTo remove files from the copy: kubectl sandbox shell %s -n %s",
-			err, sandbox.Name, o.cluster.Namespace))
+		return o.leave(r, err)
 	}
 	defer o.end(ctx, r) // only now, because the promotions at a sandbox's end would delay the review
 	changes := o.changes
-	if changes == changesApprove && code != 0 {
+	if changes == changesApprove && (code != 0 || r.IsCutShort()) {
 		changes = changesLater
+		code = max(code, 1)
 	}
 	if proposal != "" {
 		err = o.decide(ctx, proposal, changes)
+	} else { // they may have been approved before this command attached
+		err = o.locked(ctx, o.pullApproved)
 	}
 	if err == nil && code != 0 {
 		return cli.ExitError{Code: code}
@@ -175,8 +189,12 @@ func (o *workOptions) leave(r *run, cause error) error {
 }
 
 func (o *workOptions) acquire(ctx context.Context, r *run) (*sandboxclient.Sandbox, error) {
-	fmt.Fprintf(o.ErrOut, "Connecting to run %s. Without a connection it keeps running for %s, "+
-		"and the same command attaches again.\n", r.name, duration.HumanDuration(o.keep))
+	if r.Started {
+		fmt.Fprintf(o.ErrOut, "Attaching to run %s, which keeps the copy that it started with.\n", r.name)
+	} else {
+		fmt.Fprintf(o.ErrOut, "Starting run %s. Without a connection it keeps running for %s, "+
+			"and the same command attaches again.\n", r.name, duration.HumanDuration(o.keep))
+	}
 	name, err := acquire.Sandbox(ctx, o.cluster, o.ErrOut, v1alpha1.SandboxAcquireSpec{
 		AgentRuntime: o.runtime, SessionID: r.name, Handle: o.folder.handle, MustExist: r.Started, KeepWaiting: true,
 		Settings:  &v1alpha1.SandboxSettings{Project: o.folder.project.Name},
@@ -190,51 +208,6 @@ func (o *workOptions) acquire(ctx context.Context, r *run) (*sandboxclient.Sandb
 		return nil, err
 	}
 	return o.cluster.Found(claim, o.timeout), nil
-}
-
-// attach returns the program's exit code, or 1 if the program or a part of its output was lost.
-func (o *workOptions) attach(ctx context.Context, r *run, sandbox *sandboxclient.Sandbox) (int, error) {
-	reach, err := gateway.ByProxy(o.cluster.Config)
-	if err != nil {
-		return 0, err
-	}
-	p := &program.Program{
-		IOStreams: o.streams, State: &r.State, Save: r.save, Input: o.input, Timeout: o.timeout, Clock: o.cluster.Clock,
-		ToolServer: reach(sandbox, o.folder.toolPort),
-		HasEnded: func(ctx context.Context) bool {
-			return apierrors.IsNotFound(o.cluster.Get(ctx, sandbox.Name, &v1alpha1.SandboxClaim{}))
-		},
-	}
-	// Any of several signals ends ctx. Only Ctrl-C is meant for the program.
-	interrupts := make(chan os.Signal, 1)
-	signal.Notify(interrupts, os.Interrupt)
-	exit, err := p.Run(ctx)
-	signal.Stop(interrupts)
-	if len(interrupts) > 0 && !r.Terminal {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.CleanupTimeout)
-		defer cancel()
-		if err := p.Interrupt(ctx); err != nil {
-			fmt.Fprintln(o.ErrOut, "Warning: the program was not interrupted:", terminal.OneLine(err.Error()))
-		}
-	}
-	switch {
-	case errors.Is(err, program.ErrLost):
-		fmt.Fprintf(o.ErrOut, "Warning: %v. Its files are kept.\n", err)
-		return 1, nil
-	case err != nil:
-		return 0, err
-	}
-	if exit.OutOfMemory {
-		fmt.Fprintln(o.ErrOut, "A process was killed at the sandbox's memory limit. Raise that with init --memory.")
-	}
-	if exit.Notice != "" {
-		fmt.Fprintln(o.ErrOut, terminal.OneLine(exit.Notice))
-	}
-	if p.Dropped > 0 {
-		fmt.Fprintf(o.ErrOut, "The output lacks %d bytes, because the sandbox keeps only its end.\n", p.Dropped)
-		return max(exit.Code, 1), nil
-	}
-	return exit.Code, nil
 }
 
 // end releases a run's sandbox, and forgets the run.
@@ -260,5 +233,7 @@ func (o *workOptions) resumeCommand() string {
 	}
 	return command
 }
+
+func (o *workOptions) hasTerminal() bool { return terminal.IsInteractive(o.In, o.streams.Out) }
 
 func (o *workOptions) canAsk() bool { return terminal.IsInteractive(o.In, o.ErrOut) }

@@ -14,7 +14,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
-	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/folder"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/poll"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/terminal"
@@ -25,6 +24,8 @@ import (
 type exchange struct {
 	*folder.Folder
 	progress *terminal.Progress
+	// pushed names the version of a push that the folder has just recorded.
+	pushed string
 }
 
 // locked calls do with the folder.
@@ -45,7 +46,7 @@ func (o *workOptions) locked(ctx context.Context, do func(context.Context, excha
 	}
 	defer local.Close()
 	reportProgress(local, o.cluster.Clock, "Transferred", progress)
-	return do(ctx, exchange{local, progress})
+	return do(ctx, exchange{Folder: local, progress: progress})
 }
 
 // pushFolder makes the project equal to the folder.
@@ -80,67 +81,31 @@ func (o *workOptions) pushFolder(ctx context.Context, e exchange) error {
 	if err := push.Record(); err != nil {
 		return err
 	}
-	pushed := &v1alpha1.ProjectVersion{}
-	if err := o.cluster.Get(ctx, status.Version, pushed); err != nil {
-		return err
-	}
-	return o.setSeen(pushed.Spec.Number)
-}
-
-// news describes the versions that have changed the project since the folder's last exchange.
-type news struct {
-	// latest is the number of the last one, and zero if there is none.
-	latest int64
-	// approved is true if any is not a push, and the folder remembers its last exchange.
-	approved bool
-	// ownChanges is the most paths that the user's own approvals and undos have changed. It is zero if anything else
-	// has also changed the project.
-	ownChanges int
-}
-
-func (o *workOptions) seenFile() string { return filepath.Join(o.folder.state, "version") }
-
-func (o *workOptions) setSeen(number int64) error {
-	return replaceFile(o.seenFile(), strconv.AppendInt(nil, number, 10))
-}
-
-func (o *workOptions) findNews(ctx context.Context) (n news, err error) {
-	stored, _ := os.ReadFile(o.seenFile())
-	seen, forgotten := strconv.ParseInt(string(stored), 10, 64)
-	var versions v1alpha1.ProjectVersionList
-	err = o.cluster.Objects.List(ctx, &versions, client.InNamespace(o.cluster.Namespace),
-		client.MatchingFields{"spec.project": o.folder.project.Spec.Path})
-	if err != nil {
-		return n, err
-	}
-	mixed := false
-	for i := range versions.Items {
-		v := &versions.Items[i]
-		if v.Spec.Number <= seen || !lifecycle.Undoable(v) {
-			continue
-		}
-		n.latest = max(n.latest, v.Spec.Number)
-		if v.Spec.Cause != v1alpha1.CausePush {
-			n.approved = forgotten == nil
-			n.ownChanges += int(v.Status.Added + v.Status.Changed + v.Status.Removed + v.Status.Conflicts)
-		}
-		mixed = mixed || v.Spec.Cause == v1alpha1.CausePush || v.Spec.Caller != o.folder.user
-	}
-	if mixed {
-		n.ownChanges = 0
-	}
-	if forgotten != nil && n.latest == 0 { // a new project
-		err = o.setSeen(0)
-	}
-	return n, err
+	e.pushed = status.Version
+	return o.pullApproved(ctx, e) // an approval may have come just before the push
 }
 
 // pullApproved writes the changes that were approved since the last exchange, by this command or by any other means.
 func (o *workOptions) pullApproved(ctx context.Context, e exchange) error {
-	n, err := o.findNews(ctx)
-	if err != nil || n.latest == 0 {
+	var versions v1alpha1.ProjectVersionList
+	err := o.cluster.Objects.List(ctx, &versions, client.InNamespace(o.cluster.Namespace),
+		client.MatchingFields{"spec.project": o.folder.project.Spec.Path})
+	if err != nil {
 		return err
 	}
+	seenFile := filepath.Join(o.folder.state, "version")
+	stored, _ := os.ReadFile(seenFile) // without it, the project is taken for unknown
+	n := findNews(versions.Items, string(stored), e.pushed, o.folder.user)
+	if n.differs {
+		if err := o.pull(ctx, e, n); err != nil {
+			return err
+		}
+	}
+	return replaceFile(seenFile, strconv.AppendInt(nil, n.latest, 10))
+}
+
+// pull either writes the project's changes, or lets the next push undo them.
+func (o *workOptions) pull(ctx context.Context, e exchange, n news) error {
 	e.progress.Show("Fetching the project's changes")
 	pull, err := e.NewPull(ctx)
 	if err != nil {
@@ -151,43 +116,37 @@ func (o *workOptions) pullApproved(ctx context.Context, e exchange) error {
 		sandboxclient.Exchange{Send: pull.Send, Receive: pull.Receive},
 		sandboxclient.WithUID(o.folder.project.UID), showObstacles(e.progress))
 	e.progress.Show("")
-	if err != nil && status.Reason != v1alpha1.ReasonProjectNotFound {
+	switch {
+	case status.Reason == v1alpha1.ReasonProjectNotFound:
+		fmt.Fprintln(o.ErrOut, "Warning: the volume has lost the folder's project, with any changes that were approved.")
+		return pull.Decline()
+	case err != nil:
 		return err
+	case !n.approved:
+		return pull.Decline()
 	}
-	wanted := n.approved
-	if wanted {
-		if wanted, err = o.confirmPull(ctx, pull, n.ownChanges); err != nil {
-			return err
-		}
-	}
-	if wanted {
-		err = o.write(pull)
-	} else {
-		err = pull.Decline()
-	}
+	changes, err := pull.Changes()
 	if err != nil {
 		return err
 	}
-	return o.setSeen(n.latest)
-}
-
-// confirmPull asks before it lets a pull change more than the user has approved. Any approver can change the project,
-// and a volume can lose its files.
-func (o *workOptions) confirmPull(ctx context.Context, pull *folder.Pull, approved int) (bool, error) {
-	changes, err := pull.Changes()
-	if err != nil || len(changes) <= approved {
-		return true, err
+	if n.explains(changes) {
+		return o.write(pull)
 	}
 	for _, change := range changes {
 		o.printChange(change.Action, change.Path)
 	}
+	const unexplained = "folder's project has these changes, which you have not approved"
 	if !o.canAsk() {
-		return false, fmt.Errorf("the folder's project has these changes, which you have not approved: "+
-			"accept or discard them with %s in a terminal", o.resumeCommand())
+		return fmt.Errorf("the %s: accept or discard them with %s in a terminal", unexplained, o.resumeCommand())
 	}
-	answer, err := o.input.Ask(ctx, o.ErrOut, "The folder's project has these changes, which you have not approved. "+
-		"Write them into the folder?", "yes", "no")
-	return answer == "yes", err
+	answer, err := o.input.Ask(ctx, o.ErrOut, "The "+unexplained+". Write them into the folder?", "yes", "no")
+	switch {
+	case err != nil:
+		return err
+	case answer == "no":
+		return pull.Decline()
+	}
+	return o.write(pull)
 }
 
 // write never overwrites a file that the user has changed.

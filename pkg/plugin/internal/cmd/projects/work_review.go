@@ -61,17 +61,7 @@ func (o *workOptions) decide(ctx context.Context, proposal, changes string) (err
 		}
 		switch decision {
 		case changesApprove:
-			err = o.locked(ctx, func(ctx context.Context, e exchange) error {
-				e.progress.Show("Approving")
-				status, err := o.cluster.Sandboxes(o.timeout).Approve(ctx, proposal, how, showObstacles(e.progress))
-				if status.Reason == v1alpha1.ReasonPlanChanged {
-					return errReviewOutdated
-				} else if err != nil {
-					return err
-				}
-				decided = true
-				return o.writeApproved(ctx, e, status)
-			})
+			decided, err = o.approve(ctx, proposal, how)
 		case changesReject:
 			reason := v1alpha1.PromotionOptions{Reason: "rejected in kubectl sandbox work"}
 			if _, err = o.cluster.Sandboxes(o.timeout).Reject(ctx, proposal, reason); err == nil {
@@ -84,6 +74,27 @@ func (o *workOptions) decide(ctx context.Context, proposal, changes string) (err
 		}
 		fmt.Fprintln(o.ErrOut, "Another run has changed the same files meanwhile. This is the new result:")
 	}
+}
+
+// approve approves a proposal, and writes its changes. The first may succeed although the second fails.
+func (o *workOptions) approve(ctx context.Context, proposal string,
+	how v1alpha1.PromotionOptions) (approved bool, err error) {
+	err = o.locked(ctx, func(ctx context.Context, e exchange) error {
+		e.progress.Show("Approving")
+		status, err := o.cluster.Sandboxes(o.timeout).Approve(ctx, proposal, how, showObstacles(e.progress))
+		if status.Reason == v1alpha1.ReasonPlanChanged {
+			return errReviewOutdated
+		} else if err != nil {
+			return err
+		}
+		approved = true
+		o.conflicted = o.conflicted || status.Conflicts > 0
+		return o.pullApproved(ctx, e)
+	})
+	if approved && err != nil {
+		fmt.Fprintln(o.ErrOut, "The changes are approved. To write them into the folder:", o.resumeCommand())
+	}
+	return approved, err
 }
 
 // review shows what a proposal would change in the folder as it is now, with the user's own edits.
@@ -112,7 +123,11 @@ func (o *workOptions) review(ctx context.Context, proposal string) (*diff.Diff, 
 
 // ask returns the user's decision, and the paths if it is to approve only some.
 func (o *workOptions) ask(ctx context.Context, reviewed *diff.Diff) (decision string, paths []string, err error) {
-	answer, err := o.input.Ask(ctx, o.ErrOut, "Write these changes into the folder?", "yes", "no", "select", "later")
+	question := "Write these changes into the folder?"
+	if hidden := reviewed.Hidden(); hidden > 0 {
+		question = fmt.Sprintf("Write these changes into the folder, including the %d that are not shown?", hidden)
+	}
+	answer, err := o.input.Ask(ctx, o.ErrOut, question, "yes", "no", "select", "later")
 	if answer != "select" {
 		return map[string]string{"yes": changesApprove, "no": changesReject}[answer], nil, err
 	}
@@ -123,7 +138,8 @@ func (o *workOptions) ask(ctx context.Context, reviewed *diff.Diff) (decision st
 		if file.Action == task.ActionSkipped {
 			continue
 		}
-		if answer, err = o.input.Ask(ctx, o.ErrOut, formatChange(file.Action, file.Path), "yes", "no"); err != nil {
+		answer, err := o.input.Ask(ctx, o.ErrOut, formatChange(file.Action, file.Path, file.Omitted), "yes", "no")
+		if err != nil {
 			return "", nil, err
 		}
 		if answer == "yes" {
@@ -134,15 +150,4 @@ func (o *workOptions) ask(ctx context.Context, reviewed *diff.Diff) (decision st
 		return changesReject, nil, nil
 	}
 	return changesApprove, paths, nil
-}
-
-// writeApproved fails after a conflict, so that a script does not take the folder for finished.
-func (o *workOptions) writeApproved(ctx context.Context, e exchange, approval v1alpha1.SandboxSyncStatus) error {
-	if err := o.pullApproved(ctx, e); err != nil {
-		return fmt.Errorf("%w\nThe changes are approved. To write them into the folder: %s", err, o.resumeCommand())
-	}
-	if o.conflicted || approval.Conflicts > 0 {
-		return errors.New("your own versions of the files in conflict were kept: compare them with any *.conflict-* files")
-	}
-	return nil
 }

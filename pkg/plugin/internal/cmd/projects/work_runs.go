@@ -155,19 +155,22 @@ func (o *workOptions) chooseAmong(ctx context.Context, all []waiting, command []
 		switch {
 		case o.resume != "":
 			return w.name != o.resume
+		case w.run != nil && w.run.Terminal && !o.hasTerminal(): // it would wait for keys for ever
+			return true
 		case len(command) == 0:
 			return false
 		case w.run == nil:
 			return o.isNew || !o.canAsk()
 		}
-		return o.isNew || !slices.Equal(w.run.Command, command)
+		return o.isNew || w.run.IsCutShort() || !slices.Equal(w.run.Command, command)
 	})
 	switch {
 	case len(choices) == 0 && o.resume != "":
 		o.list(all)
 		return waiting{}, fmt.Errorf("--resume is %q, but no such run or proposal waits in this folder", o.resume)
 	case len(choices) == 0 && len(all) > 0:
-		fmt.Fprintf(o.ErrOut, "Runs and proposals that also wait: %d. To see them: %s\n", len(all), o.resumeCommand())
+		fmt.Fprintf(o.ErrOut, "Runs and proposals that also wait: %d. To see them in a terminal: %s\n",
+			len(all), o.resumeCommand())
 		return waiting{}, nil
 	case len(choices) == 0:
 		return waiting{}, nil
