@@ -27,7 +27,7 @@ import (
 )
 
 // podInterval is how often a call looks whether the pod listens, because no watch reports a line in a log.
-const podInterval = 250 * time.Millisecond
+const podInterval = 100 * time.Millisecond
 
 var errNoOfferYet = errors.New("its pod is still starting, or comparing files")
 
