@@ -52,9 +52,9 @@ func (d developer) fails(script string) string {
 func (d developer) status() string { return d.runs("git status --short") }
 
 // inSandbox runs a script in the only sandbox that has a program.
-func (d developer) inSandbox(script string) string {
+func (d developer) inSandbox(script string) {
 	d.T.Helper()
-	return d.Does(`kubectl sandbox shell -n $NS $(kubectl get sbclaim -n $NS -o jsonpath={..metadata.name}) -- sh -c "$1"`, script)
+	d.Does(`kubectl sandbox shell -n $NS $(kubectl get sbclaim -n $NS -o jsonpath={..metadata.name}) -- sh -c "$1"`, script)
 }
 
 func (d developer) awaitsNoSandbox() {
