@@ -175,7 +175,9 @@ const waitsForGo = `work --changes approve -- sh -c 'trap "echo interrupted; tou
 
 func survivesAKilledScript(d developer) {
 	begins := func() int {
-		cmd, first, _ := d.Begins(d.inShop(`work() { exec kubectl sandbox work -n $NS "$@"; }; ` + waitsForGo))
+		// Under nohup the plugin would inherit that SIGHUP is ignored.
+		cmd, first, _ := d.Begins(d.inShop(
+			`work() { exec env --default-signal=HUP kubectl sandbox work -n $NS "$@"; }; ` + waitsForGo))
 		require.Equal(d.T, "before", first)
 		return cmd.Process.Pid
 	}
