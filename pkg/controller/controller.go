@@ -37,6 +37,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
+	"github.com/altairalabs/omnia-sandboxes/internal/fairqueue"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/agentsessions"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/browsersessions"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/builds"
@@ -308,13 +309,14 @@ func hostCache() cache.Options {
 	}
 }
 
-// queueOn returns the constructor of a queue that counts its delays by this clock. It returns nil for the machine's clock, for which
-// controller-runtime's own queue is right.
-func queueOn(c clock.WithTicker) func(string, workqueue.TypedRateLimiter[reconcile.Request]) workqueue.TypedRateLimitingInterface[reconcile.Request] {
-	if _, real := c.(clock.RealClock); real {
-		return nil
-	}
-	return func(name string, limiter workqueue.TypedRateLimiter[reconcile.Request]) workqueue.TypedRateLimitingInterface[reconcile.Request] {
-		return workqueue.NewTypedRateLimitingQueueWithConfig(limiter, workqueue.TypedRateLimitingQueueConfig[reconcile.Request]{Name: name, Clock: c})
+type queue = workqueue.TypedRateLimitingInterface[reconcile.Request]
+
+// queueOn returns the constructor of the controllers' queues, which count their delays by this clock.
+func queueOn(c clock.WithTicker) func(string, workqueue.TypedRateLimiter[reconcile.Request]) queue {
+	return func(name string, backoff workqueue.TypedRateLimiter[reconcile.Request]) queue {
+		return fairqueue.New(fairqueue.Config[reconcile.Request]{
+			Name: name, Backoff: backoff, Clock: c,
+			NamespaceOf: func(request reconcile.Request) string { return request.Namespace },
+		})
 	}
 }

@@ -23,8 +23,9 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
 
-// Priorities of a request in a controller's queue. A Sandbox that is nearly ready goes first: otherwise, when many Sandboxes are created at
-// once, it would wait until each of the others has been reconciled.
+// Priorities of a request in a controller's queue. They are strict only within a namespace. A Sandbox that is nearly
+// ready goes first: otherwise, when many Sandboxes are created at once, it would wait until each of the others has been
+// reconciled.
 const (
 	HighPriority   = 100
 	NormalPriority = 0

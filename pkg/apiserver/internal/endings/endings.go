@@ -24,6 +24,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
+	"github.com/altairalabs/omnia-sandboxes/internal/fairqueue"
 	"github.com/altairalabs/omnia-sandboxes/internal/jsonlog"
 )
 
@@ -38,6 +39,8 @@ const (
 	maxRetries = 35
 	// remembered is how many published claims a replica remembers, and how many records may wait for their Event.
 	remembered = 20_000
+	// guaranteed is how many records of a namespace may wait although others have filled the queue.
+	guaranteed = 100
 
 	// A claim that never had a sandbox costs its namespace nothing, so its Events could fill the cluster's etcd.
 	unboundBurst     = 1000
@@ -50,7 +53,7 @@ type Publisher struct {
 	events corev1client.EventsGetter
 	clock  clock.WithTicker
 
-	queue     workqueue.TypedRateLimitingInterface[*task]
+	queue     *fairqueue.Queue[*task]
 	published *lru.Cache // by the claim's UID
 	mu        sync.Mutex
 	unbound   *lru.Cache // of *rate.Limiter, by namespace
@@ -64,11 +67,13 @@ type task struct {
 
 // New returns a Publisher, which creates Events while Run runs.
 func New(log io.Writer, events corev1client.EventsGetter, clock clock.WithTicker) *Publisher {
-	backoff := workqueue.NewTypedItemExponentialFailureRateLimiter[*task](time.Second, time.Minute)
-	timing := workqueue.TypedRateLimitingQueueConfig[*task]{Clock: clock}
+	queue := fairqueue.New(fairqueue.Config[*task]{
+		NamespaceOf: func(t *task) string { return t.Namespace },
+		Backoff:     workqueue.NewTypedItemExponentialFailureRateLimiter[*task](time.Second, time.Minute),
+		Clock:       clock,
+	})
 	return &Publisher{
-		log: jsonlog.New(log), events: events, clock: clock,
-		queue:     workqueue.NewTypedRateLimitingQueueWithConfig(backoff, timing),
+		log: jsonlog.New(log), events: events, clock: clock, queue: queue,
 		published: lru.New(remembered), unbound: lru.New(remembered),
 	}
 }
@@ -76,7 +81,7 @@ func New(log io.Writer, events corev1client.EventsGetter, clock clock.WithTicker
 // Publish logs a record, and has its Event created in the background.
 func (p *Publisher) Publish(record accounting.Record) {
 	p.log.Write(record)
-	if p.queue.Len() >= remembered {
+	if p.queue.Len() >= remembered && p.queue.LenOf(record.Namespace) >= guaranteed {
 		return // the leader finds that the Event is missing
 	}
 	p.published.Add(record.UID, nil)

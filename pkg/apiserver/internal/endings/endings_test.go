@@ -123,3 +123,21 @@ func TestPublish_AFloodOfClaimsWithoutSandboxes_IsLoggedWhole_ButHasLimitedEvent
 	assert.Equal(t, unboundBurst+11, strings.Count(r.log.String(), "\n"))
 	assert.Len(t, r.events(), unboundBurst+1)
 }
+
+func TestPublish_WhileAnotherNamespaceFillsTheQueue_TheEventIsCreatedInItsTurn(t *testing.T) {
+	r := newReplica(t, fake.NewSimpleClientset())
+	for i := range remembered + 1 {
+		r.Publish(idle(claim(fmt.Sprint(i))))
+	}
+	require.Equal(t, remembered, r.queue.Len())
+	other := claim("other")
+	other.Namespace = "other"
+
+	r.Publish(idle(other))
+	r.next(t.Context())
+	r.next(t.Context())
+
+	events, err := r.host.CoreV1().Events("other").List(t.Context(), metav1.ListOptions{})
+	require.NoError(t, err)
+	assert.Len(t, events.Items, 1)
+}
