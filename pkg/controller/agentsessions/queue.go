@@ -13,6 +13,9 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 )
 
+// admitBatch is how many sessions one reconcile changes, so that other namespaces get its worker in time.
+const admitBatch = 100
+
 // admit decides about the sessions of one Agent that wait. It needs no lock: the leader runs only one reconcile of an Agent at a time, which reads what
 // earlier ones wrote.
 func (r *Reconciler) admit(ctx context.Context, agent reconcile.Request) (reconcile.Result, error) {
@@ -35,8 +38,17 @@ func (r *Reconciler) admit(ctx context.Context, agent reconcile.Request) (reconc
 	facts.Now = r.Clock.Now()
 	changes, after := agentsession.Admit(sessions, by, facts)
 	var errs []error
+	written := 0
 	for _, change := range changes { // one that cannot be written keeps its place
-		errs = append(errs, (&pass{Reconciler: r, Facts: facts, before: change.Before, session: change.After}).write(ctx))
+		if written == admitBatch {
+			after = setup.CachePoll
+			break
+		}
+		p := &pass{Reconciler: r, Facts: facts, before: change.Before, session: change.After}
+		errs = append(errs, p.write(ctx))
+		if change.After.ResourceVersion != change.Before.ResourceVersion {
+			written++
+		}
 	}
 	return resultOf(after, errors.Join(errs...))
 }

@@ -18,6 +18,7 @@ import (
 	"k8s.io/component-base/metrics/testutil"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/agentsession"
@@ -64,6 +65,25 @@ func TestAdmit_TellsOfViolationsAndOfTheQuota(t *testing.T) {
 	w.admit("b")
 	w.admit("c", func(s *v1alpha1.AgentSession) { s.Spec.Scopes = []string{"more"} })
 	assert.Regexp(t, "!QuotaExceeded !ScopeEscalation$", w.events())
+}
+
+func TestAdmit_ManySessions_TakeSeveralReconciles_TheOldestFirst(t *testing.T) {
+	w := newWorld(t)
+	for i := range admitBatch + 1 {
+		s := sessiontest.New(fmt.Sprint("s", i))
+		s.Status.QueuedAt.Time = s.Status.QueuedAt.Add(-time.Duration(i) * time.Millisecond)
+		w.Create(s)
+	}
+
+	_, result, err := w.Reconcile(reconcile.Func(w.r.admit), "coder")
+
+	require.NoError(t, err)
+	assert.Equal(t, setup.CachePoll, result.RequeueAfter)
+	assert.True(t, agentsession.Waits(w.session("s0")))
+	assert.Len(t, w.Told(), admitBatch)
+	assert.False(t, agentsession.Waits(w.session("s1")))
+	w.Settle(reconcile.Func(w.r.admit), "coder")
+	assert.False(t, agentsession.Waits(w.session("s0")))
 }
 
 func TestToken_IsRenewed(t *testing.T) {

@@ -37,8 +37,16 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/spans"
 )
 
-// writers is how many claims one reconcile writes at once.
-const writers = 16
+const (
+	// writers is how many claims one reconcile writes at once.
+	writers = 16
+	// batch is after how many changes a reconcile begins no more if all workers are busy, so that other namespaces get
+	// one in time. Only successful changes count, or claims whose Sandboxes are refused would hold up later ones.
+	batch = 32
+	// longBatch applies otherwise, because each reconcile decides about all waiting claims again. It ends well within
+	// the timeout of a reconcile.
+	longBatch = 512
+)
 
 // Reconciler reconciles AgentRuntimes.
 type Reconciler struct {
@@ -49,6 +57,8 @@ type Reconciler struct {
 	targets   targets
 	// nodeImages has a sets.Set[string] for each node that was read within nodeImagesTTL.
 	nodeImages *expiring.Expiring
+	// writing is how many reconciles are carrying out their decisions.
+	writing atomic.Int32
 }
 
 var _ reconcile.Reconciler = &Reconciler{}
@@ -64,8 +74,24 @@ type pass struct {
 	waited bool
 	// firstWaiter records one Event for all claims that begin to wait.
 	firstWaiter sync.Once
-	// unfinished says that something was not written: an object has changed since it was read, or a pool lacks more than one reconcile creates.
+	// unfinished says that something was not written: an object has changed since it was read, or a batch is full.
 	unfinished atomic.Bool
+	// placed counts the claims whose status has changed, and tidied all other objects that were created or deleted.
+	// Each has its own batch, so that a flood of claims does not keep the pools empty.
+	placed, tidied atomic.Int32
+}
+
+// yields reports whether a batch is full. The rest is then left to the next reconcile.
+func (r *Reconciler) yields(p *pass, done *atomic.Int32) bool {
+	limit := int32(longBatch)
+	if r.writing.Load() >= workers {
+		limit = batch
+	}
+	if done.Load() < limit {
+		return false
+	}
+	p.unfinished.Store(true)
+	return true
 }
 
 // Reconcile reconciles the claims of one AgentRuntime.
@@ -82,10 +108,15 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 
 // carryOut writes what was decided.
 func (r *Reconciler) carryOut(ctx context.Context, p *pass) (reconcile.Result, error) {
+	r.writing.Add(1)
+	defer r.writing.Add(-1)
 	var group errgroup.Group
 	group.SetLimit(writers)
 	errs := make([]error, len(p.Placements)+len(p.Pools))
 	for i := range p.Placements {
+		if r.yields(p, &p.placed) {
+			break
+		}
 		group.Go(func() error {
 			errs[i] = r.apply(ctx, p, &p.Placements[i])
 			return nil
@@ -151,6 +182,9 @@ func (r *Reconciler) decide(ctx context.Context, key types.NamespacedName) (*pas
 
 // deleteSurplus deletes a Failed or sleeping claim, unless it has changed since it was read.
 func (r *Reconciler) deleteSurplus(ctx context.Context, p *pass, claim *v1alpha1.SandboxClaim) error {
+	if r.yields(p, &p.tidied) {
+		return nil
+	}
 	cause := accounting.Because(string(lifecycle.ExpiredFailed), "its runtime has too many failed claims")
 	if lifecycle.Asleep(claim) {
 		cause = accounting.Because(string(lifecycle.ExpiredAsleep), "its runtime has too many suspended claims")
@@ -162,6 +196,7 @@ func (r *Reconciler) deleteSurplus(ctx context.Context, p *pass, claim *v1alpha1
 	case err != nil:
 		return fmt.Errorf("deleting %s claim %s/%s, of which its runtime has too many: %w", claim.Status.Phase, claim.Namespace, claim.Name, err)
 	}
+	p.tidied.Add(1)
 	if lifecycle.Asleep(claim) {
 		r.recordSurplusAsleep(p, claim)
 	}
@@ -202,6 +237,9 @@ func (r *Reconciler) apply(ctx context.Context, p *pass, decided *lifecycle.Plac
 	lifecycle.SetStatus(claim, decided.Verdict, metav1.MicroTime{Time: r.Clock.Now()})
 	span.Stands(string(claim.UID), string(claim.Status.Phase), decided.Verdict.Reason)
 	written, err := claimstatus.Write(ctx, r.Clusters, before, claim, p.runtime)
+	if written && claim.ResourceVersion != before.ResourceVersion {
+		p.placed.Add(1)
+	}
 	switch {
 	case !written:
 		p.unfinished.Store(true)

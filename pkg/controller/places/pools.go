@@ -77,7 +77,7 @@ func (r *Reconciler) applyPool(ctx context.Context, p *pass, plan *lifecycle.Poo
 	}
 	created := 0
 	for ; created < plan.Create; created++ {
-		if created == createBatch {
+		if created == createBatch || r.yields(p, &p.tidied) {
 			p.unfinished.Store(true)
 			break
 		}
@@ -91,6 +91,7 @@ func (r *Reconciler) applyPool(ctx context.Context, p *pass, plan *lifecycle.Poo
 		if err != nil {
 			return fmt.Errorf("creating a Sandbox for pool %s/%s: %w", plan.Object.Namespace, plan.Object.Name, err)
 		}
+		p.tidied.Add(1)
 	}
 	plan.Status.Replicas -= int32(plan.Create - created)
 	return r.writePool(ctx, p, plan)
@@ -98,6 +99,9 @@ func (r *Reconciler) applyPool(ctx context.Context, p *pass, plan *lifecycle.Poo
 
 // deleteFree deletes a free Sandbox, unless it has changed since it was read: an acquire may have it by now.
 func (r *Reconciler) deleteFree(ctx context.Context, p *pass, s *v1alpha1.Sandbox) error {
+	if r.yields(p, &p.tidied) {
+		return nil
+	}
 	if ref := s.Spec.ClaimRef; ref != nil && s.Reusable() { // the cache may not show yet that the claim has moved here
 		claim := &v1alpha1.SandboxClaim{}
 		err := r.Own.Live.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: ref.Name}, claim)
@@ -113,6 +117,7 @@ func (r *Reconciler) deleteFree(ctx context.Context, p *pass, s *v1alpha1.Sandbo
 	case err != nil:
 		return fmt.Errorf("deleting free Sandbox %s/%s: %w", s.Namespace, s.Name, err)
 	default:
+		p.tidied.Add(1)
 		klog.FromContext(ctx).V(2).Info("Deleted a free Sandbox", "sandbox", klog.KObj(s), "pool", s.Spec.PoolName)
 		if s.Spec.Reuses > 0 && lifecycle.IsFree(s) {
 			metrics.DiscardedPods.WithLabelValues(string(reuse.Unused)).Inc()
