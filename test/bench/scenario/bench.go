@@ -69,9 +69,14 @@ func Open(ctx context.Context, options Options) (*Bench, error) {
 	return b, b.startServer(ctx)
 }
 
-// startServer starts the benchmark's own server. It mounts no image volume, so that a class with toolServer is a floor for others with an init container.
-func (b *Bench) startServer(ctx context.Context) (err error) {
-	b.Servers, err = b.StartServers(ctx, framework.ServerOptions{ExtraArgs: []string{"--image-volumes=false"}})
+// startServer starts the benchmark's own server.
+func (b *Bench) startServer(ctx context.Context) error { return b.startServerFrom(ctx, "") }
+
+// startServerFrom starts a server that mounts no image volume, so that a class with toolServer is a floor for others
+// with an init container. An empty binary means this tree's.
+func (b *Bench) startServerFrom(ctx context.Context, binary string) (err error) {
+	options := framework.ServerOptions{Binary: binary, ExtraArgs: []string{"--image-volumes=false"}}
+	b.Servers, err = b.StartServers(ctx, options)
 	return err
 }
 

@@ -80,14 +80,16 @@ func (b *Bench) openField(ctx context.Context, maxConcurrent int32) (*field, err
 
 // openGatewayOnlyField makes a field without limits, whose sandboxes have no Services.
 func (b *Bench) openGatewayOnlyField(ctx context.Context) (*field, error) {
-	return b.openFieldWith(ctx, func(f *field) error {
-		if err := f.furnish(ctx, unlimited); err != nil {
-			return err
-		}
-		_, err := f.Sandbox.SandboxV1alpha1().SandboxClasses(f.namespace).Patch(ctx, f.place(), types.MergePatchType,
-			[]byte(`{"spec":{"gatewayOnly":true}}`), metav1.PatchOptions{})
+	return b.openFieldWith(ctx, func(f *field) error { return f.furnishGatewayOnly(ctx) })
+}
+
+func (f *field) furnishGatewayOnly(ctx context.Context) error {
+	if err := f.furnish(ctx, unlimited); err != nil {
 		return err
-	})
+	}
+	_, err := f.Sandbox.SandboxV1alpha1().SandboxClasses(f.namespace).Patch(ctx, f.place(), types.MergePatchType,
+		[]byte(`{"spec":{"gatewayOnly":true}}`), metav1.PatchOptions{})
+	return err
 }
 
 // openFieldWith makes a field whose namespaces furnish fills.
@@ -95,6 +97,11 @@ func (b *Bench) openFieldWith(ctx context.Context, furnish func(*field) error) (
 	if err := b.cleared(ctx); err != nil {
 		return nil, err
 	}
+	return b.addField(ctx, furnish)
+}
+
+// addField is openFieldWith beside a field that is open.
+func (b *Bench) addField(ctx context.Context, furnish func(*field) error) (*field, error) {
 	f := &field{Bench: b, runtime: runtimeName, classes: map[string]*v1alpha1.SandboxClassSpec{}, builders: make(chan struct{}, buildersAtOnce)}
 	f.profiles = profiles{}
 	for _, name := range []*string{&f.namespace, &f.bareNamespace} {

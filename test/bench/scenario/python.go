@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 
@@ -34,10 +33,8 @@ func (n installed) python(ctx context.Context) (_ report.Section, err error) {
 		return section, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	extract := exec.CommandContext(ctx, "bash", "-o", "pipefail", "-c",
-		`git -C "$1" archive "$2" clients/python | tar -xC "$3"`, "bash", n.Root, baselineRelease, dir)
-	if output, err := extract.CombinedOutput(); err != nil {
-		return section, fmt.Errorf("reading %s from git's history: %w\n%s", theBaselinePackage, err, output)
+	if err := n.extract(ctx, baselineRelease, "clients/python", dir); err != nil {
+		return section, err
 	}
 	args := []string{"python3", "test/bench/scenario/programs/commands.py", n.runtime}
 	for i := range pythonSandboxes {

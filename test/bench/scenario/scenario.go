@@ -43,6 +43,8 @@ func All() []Scenario {
 		{ID: "churn", About: "create and end for ten minutes beside agent-sandbox",
 			own: true, fakeOnly: true, full: true, play: playChurn},
 		{ID: "burst", About: "128 new claims at once, and how long a ready sandbox waits behind those that are still created", full: true, play: playBurst},
+		{ID: "neighbour", About: "a cold start in one namespace while another asks for 500 and 5,000 sandboxes at once",
+			own: true, fakeOnly: true, full: true, play: playNeighbour},
 		{ID: "pod", About: "what a Deployment around its pod would cost, and how soon an evicted sandbox is back", full: true, play: playPod},
 		{ID: "workspace", About: "a warm and a cold acquire with a workspace beside one without", own: true, realNode: true,
 			play: withVolume(onVolume.warmAcquires, onVolume.coldAcquires)},
