@@ -96,7 +96,7 @@ func TestAttacks_EachSendsRequests_AndDeletesWhatItCreated(t *testing.T) {
 		mu      sync.Mutex
 		created []string
 	)
-	host := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	host := httptest.NewUnstartedServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if strings.Contains(r.URL.Path, "/sandboxclaims/") {
 			return
 		}
@@ -112,6 +112,9 @@ func TestAttacks_EachSendsRequests_AndDeletesWhatItCreated(t *testing.T) {
 			created = slices.DeleteFunc(created, func(path string) bool { return path == r.URL.Path })
 		}
 	}))
+	// As in a cluster. With HTTP/1.1, a request that is cut off can close a connection that a deletion has just taken.
+	host.EnableHTTP2 = true
+	host.StartTLS()
 	t.Cleanup(host.Close)
 	cluster := &framework.Cluster{Config: &rest.Config{Host: host.URL}}
 	h := &hostile{server: &server{Cluster: cluster}, namespace: "tenant", victimNamespace: "victim", editor: host.Client(), agent: host.Client()}
