@@ -49,11 +49,7 @@ func TestHostileTenant_ServerLives_AndServesTheOthers(t *testing.T) {
 	}
 	s.hoardsStreams()
 	if rounds > 1 {
-		// The attackers, the Kubernetes API server and all else share this machine's processors. What that costs is not the server's fault.
-		most := 2 * max(1, r.times.slowdown(configMap))
-		for _, kind := range []kind{standingSandbox, newSandbox} {
-			assert.Less(t, r.times.slowdown(kind), most, "how many times longer the slowest of 100 acquires of %s took", kind)
-		}
+		assert.Empty(t, r.times.starved())
 	}
 }
 

@@ -76,14 +76,32 @@ idle    2      no answer: 2
 
 the victim asks for          calm: p50  p99      count  attacked: p50  p99      count
 a sandbox that stands        0 ms       0 ms     0      0 ms           0 ms     0
-a new sandbox                1000 ms    3000 ms  2      2000 ms        2000 ms  1
 a ConfigMap, for comparison  0 ms       0 ms     0      0 ms           0 ms     0
+a new sandbox                1000 ms    3000 ms  2      2000 ms        2000 ms  1
+a bare pod, for comparison   0 ms       0 ms     0      0 ms           0 ms     0
 
 the server's memory: at most 100 MiB before the attacks, 200 MiB in all, and its limit is 1024 MiB
 `, r.String())
 	assert.True(t, answered(r.attacks[0]))
 	assert.False(t, answered(r.attacks[1]))
 	assert.False(t, answered(flood.Result{}))
+}
+
+func TestStarved_BlamesTheServer_OnlyForMoreThanTheMachineExplains(t *testing.T) {
+	slowed := func(sandbox, pod time.Duration) times {
+		return times{
+			calm:     {standingSandbox: {1}, configMap: {1}, newSandbox: {3}, barePod: {1}},
+			attacked: {standingSandbox: {1}, configMap: {1}, newSandbox: {3 * sandbox}, barePod: {pod}},
+		}
+	}
+	assert.Empty(t, slowed(50, 40).starved(), "a slow machine")
+	assert.Equal(t, []string{
+		"the slowest of 100 took 50.0 times as long for a new sandbox, and 4.0 for a bare pod, for comparison",
+	}, slowed(50, 4).starved())
+
+	unserved := slowed(1, 1)
+	delete(unserved[attacked], newSandbox)
+	assert.Len(t, unserved.starved(), 1)
 }
 
 func TestPeakIn(t *testing.T) {

@@ -2,6 +2,7 @@ package abuse
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -24,9 +25,8 @@ import (
 )
 
 const (
-	// perSecond is how many acquires the victim makes, and as many GETs of a ConfigMap. newEvery is after how many acquires one asks for a new sandbox.
+	// perSecond is how often the victim acquires a running sandbox, and how often it gets a ConfigMap.
 	perSecond = 20
-	newEvery  = 10
 	// touchEvery is how often the sandboxes that stand are touched.
 	touchEvery = time.Second
 	// mostFailures is how many failures are shown.
@@ -53,11 +53,15 @@ type kind string
 const (
 	standingSandbox kind = "a sandbox that stands"
 	newSandbox      kind = "a new sandbox"
-	// configMap is what the Kubernetes API server answers by itself. It says how much slower all is that shares the test's processors.
+	// Kubernetes handles these two by itself. They show how much slower everything is that shares the test's processors.
 	configMap kind = "a ConfigMap, for comparison"
+	barePod   kind = "a bare pod, for comparison"
 )
 
-var kinds = []kind{standingSandbox, newSandbox, configMap}
+var kinds = []kind{standingSandbox, configMap, newSandbox, barePod}
+
+// baselines has what each kind of acquire is compared with.
+var baselines = map[kind]kind{standingSandbox: configMap, newSandbox: barePod}
 
 // times are how long the acquires of each phase and kind took.
 type times map[phase]map[kind]measure.Times
@@ -67,11 +71,13 @@ type victim struct {
 	*server
 	namespace string
 	client    *sandboxclient.Client
+	kube      kubernetes.Interface
 	stands    map[string]types.UID
 	kept      errgroup.Group
 	letGo     context.CancelFunc
 	stop      func() framework.Tally
 	compared  func() framework.Tally
+	starts    func() []error
 	phase     atomic.Int32
 
 	mu    sync.Mutex
@@ -96,17 +102,14 @@ func newVictim(s *server) *victim {
 		v.stands[session] = sandbox.UID
 		v.kept.Go(func() error { return sandbox.KeepAlive(keeping, touchEvery) })
 	}
-	v.phase.Store(int32(between))
-	v.stop = framework.Steadily(s.t, perSecond, v.work)
-	v.Create(s.t, framework.Binding(v.namespace, agentAccount, rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: "view"}))
-	kube, err := kubernetes.NewForConfig(config)
+	v.Create(s.t, framework.Binding(v.namespace, agentAccount, rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: "edit"}))
+	v.kube, err = kubernetes.NewForConfig(config)
 	require.NoError(s.t, err)
-	v.compared = framework.Steadily(s.t, perSecond, func(ctx context.Context, _ int) error {
-		first, began := v.phase.Load(), time.Now()
-		_, err := kube.CoreV1().ConfigMaps(v.namespace).Get(ctx, "kube-root-ca.crt", metav1.GetOptions{})
-		v.took(max(first, v.phase.Load()), configMap, time.Since(began))
-		return err
-	})
+	v.phase.Store(int32(between))
+	v.stop = framework.Steadily(s.t, perSecond, v.useStanding)
+	v.compared = framework.Steadily(s.t, perSecond, v.getConfigMap)
+	v.starts = inStep(v.startBarePod, v.startSandbox)
+	s.t.Cleanup(func() { v.starts() })
 	return v
 }
 
@@ -114,44 +117,49 @@ func (v *victim) acquire(ctx context.Context, session string) (*sandboxclient.Sa
 	return v.client.Acquire(ctx, v1alpha1.SandboxAcquireSpec{AgentRuntime: victimRuntime, SessionID: session, Handle: works})
 }
 
-// work makes one acquire. The client repeats what it is told to repeat.
-func (v *victim) work(ctx context.Context, before int) error {
-	what, session := standingSandbox, standing[before%len(standing)]
-	if before%newEvery == 0 {
-		what, session = newSandbox, fmt.Sprintf("new-%d", before)
-	}
-	first, began := v.phase.Load(), time.Now()
-	sandbox, err := v.acquire(ctx, session)
-	v.took(max(first, v.phase.Load()), what, time.Since(began))
-	switch {
-	case err != nil:
+// useStanding acquires a running sandbox. The client repeats what it is told to repeat.
+func (v *victim) useStanding(ctx context.Context, before int) error {
+	session := standing[before%len(standing)]
+	return v.timed(standingSandbox, func() error {
+		sandbox, err := v.acquire(ctx, session)
+		if err == nil && sandbox.UID != v.stands[session] {
+			return fmt.Errorf("session %s has another sandbox: %s, not %s", session, sandbox.UID, v.stands[session])
+		}
 		return err
-	case what == newSandbox:
-		return release(ctx, sandbox)
-	case sandbox.UID != v.stands[session]:
-		return fmt.Errorf("session %s has another sandbox: %s, not %s", session, sandbox.UID, v.stands[session])
-	}
-	return nil
+	})
+}
+
+func (v *victim) getConfigMap(ctx context.Context, _ int) error {
+	return v.timed(configMap, func() error {
+		_, err := v.kube.CoreV1().ConfigMaps(v.namespace).Get(ctx, "kube-root-ca.crt", metav1.GetOptions{})
+		return err
+	})
 }
 
 // release asks until it is heard.
-func release(ctx context.Context, sandbox *sandboxclient.Sandbox) error {
+func (v *victim) release(ctx context.Context, session string) error {
 	var last error
-	err := wait.PollUntilContextTimeout(ctx, time.Second, framework.BoundTimeout, true, func(ctx context.Context) (bool, error) {
-		last = sandbox.Release(ctx)
+	released := func(ctx context.Context) (bool, error) {
+		last = v.client.ReleaseSession(ctx, victimRuntime, session)
 		return last == nil, nil
-	})
-	if err != nil {
-		return fmt.Errorf("releasing %s: %w (last: %w)", sandbox.Name, err, last)
+	}
+	if err := wait.PollUntilContextTimeout(ctx, time.Second, framework.BoundTimeout, true, released); err != nil {
+		return fmt.Errorf("releasing session %s: %w (last: %w)", session, err, last)
 	}
 	return nil
 }
 
-func (v *victim) took(during int32, what kind, lasted time.Duration) {
+// timed records how long a call takes, whether or not it fails.
+func (v *victim) timed(what kind, call func() error) error {
+	first := v.phase.Load()
+	began := time.Now()
+	err := call()
+	took := time.Since(began)
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	of := v.times[phase(during)]
-	of[what] = append(of[what], lasted)
+	of := v.times[phase(max(first, v.phase.Load()))]
+	of[what] = append(of[what], took)
+	return err
 }
 
 // during counts the acquires for a phase for as long as do takes.
@@ -166,12 +174,32 @@ func (t times) slowdown(of kind) float64 {
 	return float64(t[attacked][of].At(0.99)) / float64(t[calm][of].At(0.99))
 }
 
+// starved returns a complaint for each kind of acquire that the attack has slowed twice as much as its baseline. The
+// attackers and all of Kubernetes share this machine's processors, and what that costs is not the server's fault.
+func (t times) starved() (complaints []string) {
+	for _, what := range kinds {
+		baseline, judged := baselines[what]
+		if !judged {
+			continue
+		}
+		if len(t[attacked][what]) == 0 || t.slowdown(what) >= 2*max(1, t.slowdown(baseline)) {
+			complaints = append(complaints, fmt.Sprintf("the slowest of 100 took %.1f times as long for %s, and %.1f for %s",
+				t.slowdown(what), what, t.slowdown(baseline), baseline))
+		}
+	}
+	return complaints
+}
+
 // finish ends the agents' work, says whether all of it succeeded, and gives how long acquires took.
 func (v *victim) finish() times {
 	v.t.Helper()
 	tally := v.stop()
 	v.compared()
-	assert.Empty(v.t, tally.Failures[:min(len(tally.Failures), mostFailures)], "%d of the victim's %d acquires failed", len(tally.Failures), tally.Count)
+	assert.Empty(v.t, tally.Failures[:min(len(tally.Failures), mostFailures)],
+		"%d of the victim's %d acquires of running sandboxes failed", len(tally.Failures), tally.Count)
+	failed := v.starts()
+	assert.NoError(v.t, errors.Join(failed[:min(len(failed), mostFailures)]...),
+		"%d of the victim's new sandboxes failed", len(failed))
 	v.letGo()
 	assert.NoError(v.t, v.kept.Wait(), "touching the sandboxes that stand")
 	return v.times
