@@ -318,7 +318,8 @@ func TestMetrics_AreThoseOfTheControllers(t *testing.T) {
 	got := map[string]float64{}
 	for _, family := range families {
 		for _, m := range family.GetMetric() {
-			if labels := m.GetLabel(); len(labels) > 0 && labels[0].GetName() == "controller" && labels[0].GetValue() == name {
+			labels := m.GetLabel()
+			if len(labels) > 0 && labels[0].GetName() == "controller" && labels[0].GetValue() == name {
 				got[family.GetName()] = m.GetGauge().GetValue() + m.GetCounter().GetValue()
 			}
 		}

@@ -24,7 +24,7 @@ import (
 const startInterval = 500 * time.Millisecond
 
 // inStep calls bare again and again, and begins a call of ours together with each. So a slow machine gets fewer calls
-// of both, but a slow server gets no relief. The function that it returns ends the calls, and returns the errors of ours.
+// of both, but a slow server gets no relief. stop ends the calls, and returns the errors of ours.
 func inStep(bare func(turn int), ours func(turn int) error) (stop func() []error) {
 	var (
 		calls sync.WaitGroup

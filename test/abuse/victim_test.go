@@ -53,7 +53,7 @@ type kind string
 const (
 	standingSandbox kind = "a sandbox that stands"
 	newSandbox      kind = "a new sandbox"
-	// Kubernetes handles these two by itself. They show how much slower everything is that shares the test's processors.
+	// Kubernetes handles these two by itself. They show how much the attack slows the whole machine.
 	configMap kind = "a ConfigMap, for comparison"
 	barePod   kind = "a bare pod, for comparison"
 )
@@ -102,7 +102,8 @@ func newVictim(s *server) *victim {
 		v.stands[session] = sandbox.UID
 		v.kept.Go(func() error { return sandbox.KeepAlive(keeping, touchEvery) })
 	}
-	v.Create(s.t, framework.Binding(v.namespace, agentAccount, rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: "edit"}))
+	edit := rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: "edit"}
+	v.Create(s.t, framework.Binding(v.namespace, agentAccount, edit))
 	v.kube, err = kubernetes.NewForConfig(config)
 	require.NoError(s.t, err)
 	v.phase.Store(int32(between))
@@ -183,7 +184,8 @@ func (t times) starved() (complaints []string) {
 			continue
 		}
 		if len(t[attacked][what]) == 0 || t.slowdown(what) >= 2*max(1, t.slowdown(baseline)) {
-			complaints = append(complaints, fmt.Sprintf("the slowest of 100 took %.1f times as long for %s, and %.1f for %s",
+			complaints = append(complaints, fmt.Sprintf(
+				"the slowest of 100 took %.1f times as long for %s, and %.1f for %s",
 				t.slowdown(what), what, t.slowdown(baseline), baseline))
 		}
 	}

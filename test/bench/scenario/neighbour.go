@@ -85,8 +85,8 @@ func (b *Bench) compareCrowds(ctx context.Context, c crowd, release string) ([]r
 	rows := beside("cold start beside "+what, ours.cold, floor, ours.bare, targets{report.AtMost(3), report.AtMost(3)})
 	rows = append(rows, beside("the same at "+lastRelease+", "+what, before.cold, floor, before.bare, targets{})...)
 	return append(rows, report.Row{
-		What: what, Measure: "until all are Bound", Unit: report.Seconds, Value: bursts[0].At(0.5).Seconds(), Samples: turns,
-		Floor: new(bursts[1].At(0.5).Seconds()), FloorName: "at " + lastRelease, Target: report.AtMost(1.1),
+		What: what, Measure: "until all are Bound", Unit: report.Seconds, Samples: turns, Target: report.AtMost(1.1),
+		Value: bursts[0].At(0.5).Seconds(), Floor: new(bursts[1].At(0.5).Seconds()), FloorName: "at " + lastRelease,
 	}), nil
 }
 
@@ -142,7 +142,8 @@ func (f *field) addRuntimes(ctx context.Context, count int) error {
 	var runtimes []framework.Object
 	for i := range count {
 		runtime := framework.MakeRuntime(numbered(runtimeName, i), f.namespace).ServiceAccount(runtimeName + "-facade")
-		runtimes = append(runtimes, runtime.ToolRegistry("tools").MaxConcurrent(unlimited).IdleTimeout(idleTimeout).Obj())
+		runtime = runtime.ToolRegistry("tools").MaxConcurrent(unlimited).IdleTimeout(idleTimeout)
+		runtimes = append(runtimes, runtime.Obj())
 	}
 	return f.create(ctx, runtimes)
 }
