@@ -265,11 +265,15 @@ func (s *Servers) close() error {
 
 // BuildServer compiles the server into bin. The Go tool's cache makes it cheap where nothing changed.
 func (c *Cluster) BuildServer(ctx context.Context) (string, error) {
-	binary := filepath.Join(c.Root, binaryPath)
+	return BuildServerFrom(ctx, c.Root, filepath.Join(c.Root, binaryPath))
+}
+
+// BuildServerFrom compiles the server of the source tree at root into the file binary, and returns that path.
+func BuildServerFrom(ctx context.Context, root, binary string) (string, error) {
 	cmd := exec.CommandContext(ctx, "go", "build", "-o", binary, serverMain)
-	cmd.Dir, cmd.Env = c.Root, append(os.Environ(), "GOWORK=off")
+	cmd.Dir, cmd.Env = root, append(os.Environ(), "GOWORK=off")
 	if output, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("building %s: %w\n%s", serverMain, err, output)
+		return "", fmt.Errorf("building %s: %w\n%s", binary, err, output)
 	}
 	return binary, nil
 }

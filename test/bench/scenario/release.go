@@ -7,6 +7,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+
+	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
 // lastRelease is the commit whose server is the floor for this one's.
@@ -32,14 +34,7 @@ func (b *Bench) buildLastRelease(ctx context.Context) (_ string, err error) {
 	if err := b.extract(ctx, lastRelease, ".", dir); err != nil {
 		return "", err
 	}
-	binary := filepath.Join(b.Root, "bin", "sandbox-apiserver-"+lastRelease)
-	cmd := exec.CommandContext(ctx, "go", "build", "-o", binary, "./cmd/sandbox-apiserver")
-	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "GOWORK=off")
-	if output, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("building the server of %s: %w\n%s", lastRelease, err, output)
-	}
-	return binary, nil
+	return framework.BuildServerFrom(ctx, dir, filepath.Join(b.Root, "bin", "sandbox-apiserver-"+lastRelease))
 }
 
 // replaceServer starts a new server with an empty store. An empty binary means this tree's.
