@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/authentication/authenticator"
 	"k8s.io/apiserver/pkg/authentication/user"
+	"k8s.io/apiserver/pkg/authorization/authorizer"
 	"k8s.io/apiserver/pkg/endpoints/request"
 	genericapiserver "k8s.io/apiserver/pkg/server"
 	"k8s.io/client-go/kubernetes/fake"
@@ -28,6 +29,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
+	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxkey"
 )
 
@@ -95,6 +97,31 @@ func TestCallerToken_IsAcceptedRefusedOrLeftOpen(t *testing.T) {
 	}
 }
 
+func TestReauthorizer_ReturnsTheUser_OnlyIfTheRequestWouldBeServedAgain(t *testing.T) {
+	known := &credentials{
+		tokens: authenticator.TokenFunc(func(_ context.Context, token string) (*authenticator.Response, bool, error) {
+			if token == "unreviewed" {
+				return nil, false, errors.New("connection refused")
+			}
+			return &authenticator.Response{User: &user.DefaultInfo{Name: token}}, token != "revoked", nil
+		}),
+	}
+	var rights authorizer.AuthorizerFunc = func(_ context.Context,
+		a authorizer.Attributes) (authorizer.Decision, string, error) {
+		if a.GetUser().GetName() == "without-rights" || a.GetSubresource() != "acquire" {
+			return authorizer.DecisionNoOpinion, "", nil
+		}
+		return authorizer.DecisionAllow, "", nil
+	}
+	for credential, served := range map[string]bool{
+		"valid": true, "revoked": false, "unreviewed": false, "without-rights": false, "": false,
+	} {
+		ctx := access.ByGateway(request.WithRequestInfo(t.Context(), &request.RequestInfo{Subresource: "acquire"}))
+		access.CallerOf(ctx).Credential = credential
+		assert.Equal(t, served, known.reauthorizer(rights)(ctx) != nil, credential)
+	}
+}
+
 // touchWith sends the gateway's touch through the server's handlers. It returns the status, and whom the API has served.
 func touchWith(t *testing.T, known *credentials, credential string) (code int, served string) {
 	config := genericapiserver.NewConfig(Codecs)
@@ -105,10 +132,10 @@ func touchWith(t *testing.T, known *credentials, credential string) (code int, s
 		return &authenticator.Response{User: &user.DefaultInfo{Name: "gateway"}}, true, nil
 	})
 	config.Authentication.Authenticator = withCallerToken(gateway, known)
-	chain := new(Options).buildHandlerChain(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	chain := buildHandlerChain(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		caller, _ := request.UserFrom(r.Context())
 		served = caller.GetName()
-	}), config)
+	}), config, nil)
 	r, response := httptest.NewRequestWithContext(t.Context(), http.MethodPost, claimsPath+"/a/touch", nil), httptest.NewRecorder()
 	r.Header.Set(v1alpha1.CallerTokenHeader, credential)
 	chain.ServeHTTP(response, r)

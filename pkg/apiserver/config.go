@@ -3,8 +3,10 @@ package apiserver
 import (
 	"fmt"
 	"net"
+	"net/http"
 	"time"
 
+	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 	"k8s.io/apiserver/pkg/endpoints/openapi"
 	genericapiserver "k8s.io/apiserver/pkg/server"
 	"k8s.io/client-go/kubernetes"
@@ -48,6 +50,7 @@ type Config struct {
 	Namespace string
 
 	credentials *credentials
+	batches     *batches
 }
 
 // Config turns the options into a configuration. An embedded etcd must already run, and its endpoint be set.
@@ -67,7 +70,6 @@ func (o *Options) Config(traces *traces) (*Config, error) {
 	// kubectl sandbox version reads it there: the aggregator does not pass /version on.
 	generic.OpenAPIConfig.Info.Version, generic.OpenAPIV3Config.Info.Version = version.Version, version.Version
 	generic.LongRunningFunc = isLongRunning
-	generic.BuildHandlerChainFunc = o.buildHandlerChain
 	recommended := *o.Generic
 	recommended.Traces = nil // traces.applyTo replaces them
 	recommended.ExtraAdmissionInitializers = o.admissionInitializers
@@ -96,12 +98,16 @@ func (o *Options) Config(traces *traces) (*Config, error) {
 		clock:    o.Clock,
 	}
 	generic.Authentication.Authenticator = finishReviews(withCallerToken(generic.Authentication.Authenticator, known))
+	renewals := &batches{gateway: serviceaccount.MakeUsername(o.Namespace, gatewayAccount), credentials: known}
+	generic.BuildHandlerChainFunc = func(api http.Handler, c *genericapiserver.Config) http.Handler {
+		return buildHandlerChain(api, c, renewals)
+	}
 	if generic.AuditBackend != nil {
 		generic.AuditBackend = withoutSecrets{generic.AuditBackend}
 	}
 	return &Config{
 		Generic: generic, Host: client, Clock: o.Clock, MaxWaiters: o.MaxWaiters, EnrolmentClass: o.Egress.EnrolmentClass, Workspaces: o.Workspaces,
 		ClassPodKeys: o.Platform.ClassKeys, MaxKeep: o.MaxKeep, PreviewDomain: o.PreviewDomain, credentials: known,
-		Snapshots: o.Snapshots.forControllers(), Namespace: o.Namespace,
+		Snapshots: o.Snapshots.forControllers(), Namespace: o.Namespace, batches: renewals,
 	}, nil
 }

@@ -9,6 +9,8 @@ import (
 	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 	tokencache "k8s.io/apiserver/pkg/authentication/token/cache"
 	"k8s.io/apiserver/pkg/authentication/user"
+	"k8s.io/apiserver/pkg/authorization/authorizer"
+	"k8s.io/apiserver/pkg/endpoints/filters"
 	"k8s.io/apiserver/pkg/endpoints/request"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/utils/clock"
@@ -60,6 +62,29 @@ func (c *credentials) authenticate(ctx context.Context, credential string, calle
 		return c.ofRecorded(ctx, holder)
 	}
 	return c.ofOwn(ctx, holder.Credential, caller)
+}
+
+// reauthorizer returns a function that authenticates and authorizes a request with the caller's own token or key again.
+// It returns the user, or nil if the request would be refused now, or that is unknown.
+func (c *credentials) reauthorizer(rights authorizer.Authorizer) func(context.Context) user.Info {
+	return func(ctx context.Context) user.Info {
+		credential := access.CallerOf(ctx).Credential
+		if credential == "" {
+			return nil
+		}
+		who, err := c.ofOwn(ctx, credential, &access.Caller{})
+		if err != nil || who == nil {
+			return nil
+		}
+		asked, err := filters.GetAuthorizerAttributes(request.WithUser(ctx, who))
+		if err != nil {
+			return nil
+		}
+		if decision, _, _ := rights.Authorize(ctx, asked); decision != authorizer.DecisionAllow {
+			return nil
+		}
+		return who
+	}
 }
 
 // revoked reports whether the key or token with which a request came through the gateway has been revoked since. As

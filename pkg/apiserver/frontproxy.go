@@ -7,24 +7,22 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apiserver/pkg/authentication/authenticatorfactory"
-	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 	"k8s.io/apiserver/pkg/endpoints/handlers/responsewriters"
 	genericapiserver "k8s.io/apiserver/pkg/server"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/delegation"
-	"github.com/altairalabs/omnia-sandboxes/pkg/renewals"
 )
 
 // buildHandlerChain puts this server's own handlers around the generic server's chain. What limits callers comes before it, and so before
 // authentication, which also removes the token that markOwnRequests needs. limitCallers comes after it, because it needs the user.
-func (o *Options) buildHandlerChain(api http.Handler, c *genericapiserver.Config) http.Handler {
+func buildHandlerChain(api http.Handler, c *genericapiserver.Config, renewals *batches) http.Handler {
 	api = refuseUnverified(limitCallers(checkUnits(delegation.Filter(api), c.MaxRequestBodyBytes)))
 	chain := limitURLs(markGateway(genericapiserver.DefaultBuildHandlerChain(api, c)))
 	proxy := c.Authentication.RequestHeaderConfig
 	if proxy == nil {
 		return meterHeaders(markOwnRequests(chain, c.LoopbackClientConfig.BearerToken), c.SecureServing)
 	}
-	chain = renewals.Split(chain, sentBy(serviceaccount.MakeUsername(o.Namespace, gatewayAccount), proxy))
+	chain = renewals.serveBefore(chain, c)
 	chain = markOwnRequests(limitDirect(chain, maxDirectRequests, proxy), c.LoopbackClientConfig.BearerToken)
 	return meterHeaders(awaitFrontProxy(chain, proxy), c.SecureServing)
 }

@@ -154,11 +154,15 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 		Sandboxes: boxes.FindCached, SendVariables: portproxy.SendVariables, Namespaces: namespaces, Snapshots: s.snapshots,
 		Builds: builds, Uploads: c.uploads(), Publish: s.endings.Publish,
 		VolumeClaims: volumeClaimFinder(c.Generic.SharedInformerFactory, c.Host.CoreV1()),
+		Reauthorize:  c.credentials.reauthorizer(completed.Authorization.Authorizer),
 	})
 	if err != nil {
 		return nil, err
 	}
 	boxes.Status.BindClaim = claims.BindClaim
+	c.batches.acquire = claims.Acquire
+	c.batches.admission = completed.AdmissionControl
+	c.batches.catchUp = claims.CatchUp
 	s.claims, s.free, s.versions = claims, boxes.Free, workspaces.Versions
 	diffs, transfers := workspaces.Versions.Relays(c.Host.CoreV1(), c.Keys.Ring)
 	maps.Copy(resources, map[string]rest.Storage{

@@ -59,10 +59,10 @@ func TestHandlerChain_TheDelegationToken_ReachesTheVerifierAlone(t *testing.T) {
 	config.LoopbackClientConfig, config.RequestInfoResolver = &restclient.Config{BearerToken: "own"}, genericapiserver.NewRequestInfoResolver(config)
 	require.NoError(t, parsed(t).ServerRun.ApplyTo(config))
 	var refused error
-	chain := new(Options).buildHandlerChain(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	chain := buildHandlerChain(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		assert.Empty(t, r.Header.Values(v1alpha1.DelegationHeader))
 		_, refused = delegation.New("omnia", "https://omnia.test", clock.RealClock{}).User(r.Context(), delegation.Request{})
-	}), config)
+	}), config, nil)
 	r := httptest.NewRequestWithContext(request.WithUser(t.Context(), &user.DefaultInfo{Name: "a"}), http.MethodPost, claimsPath+"/-/acquire", nil)
 	r.Header.Set(v1alpha1.DelegationHeader, "garbled")
 	chain.ServeHTTP(httptest.NewRecorder(), r)

@@ -13,7 +13,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
-// atOnce is how many renewals of a batch are served concurrently. Each waits for etcd.
+// atOnce is how many renewals of a batch are served concurrently. Some wait for a review or a write.
 const atOnce = 16
 
 var acquirePath = "/apis/" + v1alpha1.SchemeGroupVersion.String() + "/namespaces/*/sandboxclaims/-/acquire"
@@ -22,7 +22,7 @@ var acquirePath = "/apis/" + v1alpha1.SchemeGroupVersion.String() + "/namespaces
 // kube-apiserver's limits count a batch as one request. Anybody else's goes to next, which does not know its media type.
 func Split(next http.Handler, byGateway func(*http.Request) bool) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !isBatch(r) || !byGateway(r) {
+		if !IsBatch(r) || !byGateway(r) {
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -46,7 +46,8 @@ func Split(next http.Handler, byGateway func(*http.Request) bool) http.Handler {
 	})
 }
 
-func isBatch(r *http.Request) bool {
+// IsBatch reports whether a request has the path and the media type of a batch.
+func IsBatch(r *http.Request) bool {
 	if r.Method != http.MethodPost || r.Header.Get("Content-Type") != mediaType {
 		return false
 	}

@@ -197,6 +197,9 @@ func (s *store) GetList(ctx context.Context, key string, opts storage.ListOption
 	defer happens(&s.reads.afterList)
 	if opts.ResourceVersion == txn.FromStore {
 		s.reads.ofEtcd.Add(1)
+	} else if s.reads.lagging.Load() {
+		out.(metav1.ListInterface).SetResourceVersion("1")
+		return nil
 	}
 	return s.Interface.GetList(ctx, key, opts, out)
 }

@@ -7,7 +7,9 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apiserver/pkg/authentication/user"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -36,6 +38,61 @@ func TestAcquire_MayBeReused_OnlyByTheGateway(t *testing.T) {
 	require.NoError(t, err)
 	assert.EqualValues(t, 4, ofGateway.ReusableForSeconds)
 	assert.Equal(t, w.clock.Now(), ofGateway.AnsweredAt.Time)
+}
+
+func TestAcquire_AfterAWait_MayBeReusedForTheFullTime_IfTheCallerIsStillAllowed(t *testing.T) {
+	const agent = "system:serviceaccount:agents:my-agent-facade"
+	for name, tt := range map[string]struct {
+		now     user.Info
+		seconds int32
+	}{
+		"still allowed":                  {&user.DefaultInfo{Name: agent}, 10 + 4},
+		"its credential was revoked":     {nil, 4},
+		"it may not act for the runtime": {&user.DefaultInfo{Name: "stranger"}, 4},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, 10)
+			w.config.Reauthorize = func(context.Context) user.Info { return tt.now }
+			w.config.Pods = func(context.Context, string) (*v1alpha1.Sandbox, *corev1.Pod, error) {
+				return nil, nil, assert.AnError
+			}
+			w.reconfigure()
+			out := w.waiting(access.ByGateway(w.agent()), acquireOf("s", "shell/a", 25))
+			w.clock.Step(10900 * time.Millisecond)
+			w.becomes(ClaimName("my-agent", "s", "shell/a"), sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
+			answer, err := w.result(out)
+			require.NoError(t, err)
+			assert.Equal(t, tt.seconds, answer.ReusableForSeconds)
+		})
+	}
+}
+
+func TestRenewals_AfterACatchUp_ReadNoEtcd_AndSeeAllEarlierWrites(t *testing.T) {
+	w := newWorld(t, 10)
+	other := w.replica()
+	name := boundClaim(w, "shell/a")
+	body := acquireOf("s", "shell/a", 0)
+	body.Spec.MustExist = true
+	body.Spec.UsedAt = &metav1.MicroTime{Time: time.Unix(0, 0)}
+	for i := range 10 {
+		phase := []sandbox.Phase{sandbox.PhasePending, sandbox.PhaseBound}[i%2]
+		other.becomes(name, phase, v1alpha1.ReasonPodNotReady, "")
+		ctx := w.CatchUp(access.ByGateway(w.agent()))
+		before := w.readsOfEtcd()
+		answer, err := w.acquire(ctx, anyClaim, body.DeepCopy())
+		require.NoError(t, err)
+		assert.Equal(t, phase, answer.Phase)
+		assert.Equal(t, before, w.readsOfEtcd())
+	}
+}
+
+func TestRenewals_TheCacheDoesNotCatchUp_ReadEtcd(t *testing.T) {
+	w := newWorld(t, 10)
+	name := boundClaim(w, "shell/a")
+	w.reads.lagging.Store(true)
+	claim, err := w.writes.Recent(w.CatchUp(w.agent()), name)
+	require.NoError(t, err)
+	assert.Equal(t, sandbox.PhaseBound, claim.Status.Phase)
 }
 
 func TestAcquire_UsedAt_CancelsOnlyTheReleasesBeforeIt(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/managedfields"
 	"k8s.io/apiserver/pkg/admission"
+	"k8s.io/apiserver/pkg/authentication/user"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
 	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/apiserver/pkg/registry/generic"
@@ -65,6 +66,9 @@ type Config struct {
 	MaxWaiters int                 // how many acquires may wait at once in this replica
 	// Publish gets the record of each claim that this replica deletes. It may be nil.
 	Publish func(accounting.Record)
+	// Reauthorize repeats the authentication and authorization of a request through the gateway. It returns the user,
+	// or nil if that fails. Without it, the time that an acquire has waited shortens the reuse of its answer.
+	Reauthorize func(context.Context) user.Info
 }
 
 // Storage serves SandboxClaim and its subresources.
@@ -127,7 +131,7 @@ func withSubresources(store *claims.Store, cfg Config) *Storage {
 		Status: &status.REST{Store: store.Status},
 		Acquire: acquire.NewREST(shared, acquire.Config{
 			Namespaces: cfg.Namespaces, Sessions: cfg.Sessions, Free: cfg.Free, Pools: cfg.Pools,
-			Snapshots: cfg.Snapshots, VolumeClaims: cfg.VolumeClaims,
+			Snapshots: cfg.Snapshots, VolumeClaims: cfg.VolumeClaims, Reauthorize: cfg.Reauthorize,
 		}),
 		Enrol:   claims.NewEnrolREST(shared, cfg.EnrolmentClass),
 		Touch:   touch,
@@ -161,6 +165,10 @@ func (s *Storage) TrackFields(converter managedfields.TypeConverter) error {
 func (s *Storage) BindClaim(ctx context.Context, ready *v1alpha1.Sandbox) error {
 	return s.writes.BindClaim(ctx, ready)
 }
+
+// CatchUp waits until this replica's cache has all that etcd has now. Renewals with the context that it returns read
+// their claims from the cache, and so share one read of etcd.
+func (s *Storage) CatchUp(ctx context.Context) context.Context { return s.writes.CatchUp(ctx) }
 
 // Migrate converts a claim of format 1. Only the leader may call it.
 func (s *Storage) Migrate(ctx context.Context, namespace, name, resourceVersion string) (metav1.Object, error) {

@@ -2,14 +2,17 @@ package integration
 
 import (
 	"net/http"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 	"k8s.io/client-go/rest"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -87,4 +90,37 @@ func TestBatchOfRenewals_IsServedAsEachCaller_AndOnlyFromTheGateway(t *testing.T
 			assert.Equal(t, sender != asGateway, alone, name)
 		}
 	}
+}
+
+func TestBatchOfRenewals_EachIsAuditedAndAdmitted(t *testing.T) {
+	w := newWorld(t, onFakeNodes)
+	config, err := w.AsGateway(t.Context())
+	require.NoError(t, err)
+	claim := w.bound("s")
+	w.bound("denied")
+	own, asGateway := w.gatewayToken(runtimeName+"-facade"), w.renewer(config)
+	_, err = asGateway.renewInBatch(own, "s")
+	require.NoError(t, err)
+
+	events, err := auditEvents(shared.auditLog)
+	require.NoError(t, err)
+	events = slices.DeleteFunc(events, func(e auditv1.Event) bool {
+		return e.Annotations["sandbox.omnia/claim"] != claim.Name || e.ObjectRef.Namespace != w.namespace
+	})
+	last := events[len(events)-1]
+	assert.Equal(t, "system:serviceaccount:"+w.namespace+":"+runtimeName+"-facade", last.User.Username)
+	assert.Equal(t, "system:serviceaccount:sandbox-system:sandbox-gateway", last.Annotations["sandbox.omnia/via"])
+	assert.Equal(t, "acquire", last.ObjectRef.Subresource)
+	assert.Contains(t, string(last.RequestObject.Raw), `"usedAt"`)
+	assert.Contains(t, string(last.ResponseObject.Raw), `"reusableForSeconds":4`)
+	assert.NotContains(t, string(last.ResponseObject.Raw), "renewalToken")
+
+	w.policy("sandboxclaims/acquire", admissionregistrationv1.Validation{
+		Expression:        `object.spec.sessionID != "denied"`,
+		MessageExpression: `"a " + request.kind.kind + " by " + request.userInfo.username + " is denied"`,
+	}, admissionregistrationv1.Deny)
+	w.dryRunRefused("denied", "is denied")
+	alone, err := asGateway.renewInBatch(own, "denied")
+	assert.False(t, alone)
+	assert.ErrorContains(t, err, "a SandboxAcquire by "+last.User.Username+" is denied")
 }

@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/audit"
+	"k8s.io/apiserver/pkg/authentication/user"
 	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/apiserver/pkg/registry/rest"
 	"k8s.io/apiserver/pkg/util/dryrun"
@@ -58,6 +59,8 @@ type REST struct {
 	variables    *claims.Variables
 	grants       *claims.Grants
 	maxKeep      time.Duration
+	// currentUser is Config.Reauthorize.
+	currentUser func(context.Context) user.Info
 }
 
 // Config is what only acquire needs.
@@ -68,6 +71,7 @@ type Config struct {
 	Free         FreeSandboxes
 	Pools        PoolFinder
 	Snapshots    *snapshots.Snapshots
+	Reauthorize  func(context.Context) user.Info // may be nil
 }
 
 func NewREST(shared claims.Shared, cfg Config) *REST {
@@ -77,7 +81,7 @@ func NewREST(shared claims.Shared, cfg Config) *REST {
 		classes: shared.Classes, connections: shared.Connections, pods: shared.Pods, keys: shared.Keys,
 		workspaces: shared.Workspaces, variables: shared.Variables, grants: shared.Grants, maxKeep: shared.MaxKeep,
 		namespaces: cfg.Namespaces, sessions: cfg.Sessions, free: cfg.Free, pools: cfg.Pools, snapshots: cfg.Snapshots,
-		volumeClaims: cfg.VolumeClaims,
+		volumeClaims: cfg.VolumeClaims, currentUser: cfg.Reauthorize,
 	}
 }
 
@@ -173,6 +177,7 @@ func (r *REST) begin(ctx context.Context, owner *omniav1alpha1.AgentRuntime, nam
 		REST:  r,
 		terms: terms{owner: owner, mount: mount, requestedBy: spec.RequestedBy, settings: *settings},
 		req: acquireRequest{
+			began:           r.clock.Now(),
 			namespace:       request.NamespaceValue(ctx),
 			name:            name,
 			named:           named,
@@ -259,10 +264,11 @@ func (a *acquisition) answerWith(ctx context.Context, claim *sandbox.SandboxClai
 		why := lifecycle.HostsUnconfirmed(hosts.Message).Message()
 		return stillPending(status, v1alpha1.ReasonWaitingForEgressProxy, why), nil
 	}
+	waited := a.clock.Since(a.req.began) // the claim is known to be Bound until now, and a delivery can be slow
 	if err := a.variables.Deliver(ctx, claim); err != nil {
 		return stillPending(status, v1alpha1.ReasonAwaitingVariables, err.Error()), nil
 	}
-	a.offerReuse(ctx, claim, &status)
+	a.offerReuse(ctx, claim, waited, &status)
 	if a.req.issueToken {
 		if err := a.grants.AddToken(ctx, claim, &status); err != nil {
 			return status, err

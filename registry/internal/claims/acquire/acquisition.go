@@ -1,6 +1,8 @@
 package acquire
 
 import (
+	"time"
+
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -22,6 +24,7 @@ type acquisition struct {
 
 // acquireRequest is what an authorized call asks for. It never changes.
 type acquireRequest struct {
+	began     time.Time
 	namespace string
 	name      string // of the claim
 	named     bool   // the URL names the claim

@@ -34,8 +34,11 @@ func (a *acquisition) find(ctx context.Context, watched *sandbox.SandboxClaim) (
 
 // read asks etcd only where that is needed. At first it believes a cache that has no such claim, because the create finds out anyway.
 func (a *acquisition) read(ctx context.Context) (*sandbox.SandboxClaim, error) {
-	if a.history.looked || a.req.mustExist || a.req.dryRun {
+	if a.history.looked {
 		return a.claims.Get(ctx, a.req.name)
+	}
+	if a.req.mustExist || a.req.dryRun {
+		return a.claims.Recent(ctx, a.req.name)
 	}
 	cached, ofCache := a.claims.Cached(ctx, a.req.name)
 	if apierrors.IsNotFound(ofCache) {

@@ -13,6 +13,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims/claimmetrics"
 )
@@ -21,7 +22,8 @@ import (
 const addPodTimeout = time.Second
 
 // offerReuse tells the gateway how long it may reuse an answer. Nobody else may, because their reviews are remembered for longer.
-func (a *acquisition) offerReuse(ctx context.Context, claim *sandbox.SandboxClaim, answer *sandbox.SandboxAcquireStatus) {
+func (a *acquisition) offerReuse(ctx context.Context, claim *sandbox.SandboxClaim, waited time.Duration,
+	answer *sandbox.SandboxAcquireStatus) {
 	if !access.IsByGateway(ctx) || a.req.dryRun {
 		return
 	}
@@ -30,10 +32,29 @@ func (a *acquisition) offerReuse(ctx context.Context, claim *sandbox.SandboxClai
 	if a.req.issueToken || access.CallerOf(ctx).Grant != nil {
 		versioned.Status.LastDisruption = nil
 	}
-	if reusable := lifecycle.ReusableFor(versioned, a.terms.owner, a.clock.Now()); reusable > 0 {
-		answer.ReusableForSeconds = int32(reusable / time.Second)
-		answer.AnsweredAt = &metav1.MicroTime{Time: a.clock.Now()}
+	reusable := lifecycle.ReusableFor(versioned, a.terms.owner, a.clock.Now())
+	if reusable == 0 {
+		return
 	}
+	// The gateway counts from when it sent the request, so a wait would use up the time.
+	if waited >= time.Second && a.history.recorded == claim.UID && a.isStillAllowed(ctx) {
+		reusable += waited
+	}
+	answer.ReusableForSeconds = int32(reusable / time.Second)
+	answer.AnsweredAt = &metav1.MicroTime{Time: a.clock.Now()}
+}
+
+// isStillAllowed repeats the checks of the caller's credential and rights.
+func (a *acquisition) isStillAllowed(ctx context.Context) bool {
+	if a.currentUser == nil {
+		return false
+	}
+	caller := a.currentUser(ctx)
+	if caller == nil {
+		return false
+	}
+	owner, err := a.callers.Authorize(request.WithUser(ctx, caller), a.req.namespace, a.req.key.runtime)
+	return err == nil && callers.CheckEnabled(owner) == nil
 }
 
 // nameCaller tells the gateway whose request it has forwarded.
