@@ -3,12 +3,14 @@ package core
 import (
 	"context"
 	"crypto/sha256"
+	"slices"
 	"sync"
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
 )
 
@@ -66,8 +68,8 @@ func (r *answers) find(key answerKey) *answer {
 	return r.kept[key]
 }
 
-// keep stores the answer to an acquire that was sent at this time, in place of an earlier one. It returns nil if the answer may not be reused.
-func (r *answers) keep(ctx context.Context, key answerKey, got acquired, sent time.Time) *answer {
+// keep stores the answer to an acquire, in place of an earlier one. It returns nil if the answer may not be reused.
+func (r *answers) keep(ctx context.Context, key answerKey, got acquired) *answer {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	earlier := r.kept[key]
@@ -76,7 +78,7 @@ func (r *answers) keep(ctx context.Context, key answerKey, got acquired, sent ti
 		return nil
 	}
 	a := newAnswer(r.api.SandboxClaims(key.route.Namespace), r.clock, key.route, got)
-	a.extend(got.status, sent)
+	a.extend(got.status, got.sent)
 	r.kept[key] = a
 	background := detached(ctx)
 	go func() {
@@ -91,6 +93,17 @@ func (r *answers) remove(key answerKey, a *answer) {
 	defer r.mu.Unlock()
 	if r.kept[key] == a {
 		delete(r.kept, key)
+	}
+}
+
+// abandon discards the answers about claims that have ended. The server would refuse the report of their calls.
+func (r *answers) abandon(ended []v1alpha1.ReleasedClaim) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, a := range r.kept {
+		if slices.ContainsFunc(ended, func(claim v1alpha1.ReleasedClaim) bool { return claim.UID == a.sandbox.UID }) {
+			a.abandon()
+		}
 	}
 }
 

@@ -57,8 +57,13 @@ type Call struct {
 type acquired struct {
 	sandbox *sandboxclient.Sandbox
 	status  v1alpha1.SandboxAcquireStatus
-	// received is when the answer arrived.
-	received time.Time
+	// The request that got this answer was not sent before sent, and the answer arrived at received.
+	sent, received time.Time
+}
+
+// reusableFor is how long after sent the server vouches for the answer.
+func reusableFor(status v1alpha1.SandboxAcquireStatus) time.Duration {
+	return time.Duration(status.ReusableForSeconds) * time.Second
 }
 
 // NewCall begins a call to the sandbox of a route.
@@ -86,19 +91,19 @@ func (c *Call) Do(ctx context.Context, send func(*sandboxclient.Sandbox) error) 
 		}
 	}
 	for {
-		sent := c.Clock.Now()
-		got, err := c.acquire(ctx, c.Route.AcquireSpec(), deadline.Sub(sent))
+		got, err := c.acquire(ctx, c.Route.AcquireSpec(), deadline.Sub(c.Clock.Now()))
 		if err != nil {
 			return err
 		}
 		sandbox := got.sandbox
-		if c.Clock.Since(sent) > holdInterval { // the server checked the caller only before the wait
+		// The server may have checked the caller only before a wait.
+		if c.Clock.Since(got.sent) > max(holdInterval, reusableFor(got.status)) {
 			if _, err := sandbox.Peek(ctx, false); apierrors.IsUnauthorized(err) || apierrors.IsForbidden(err) {
 				return err
 			}
 		}
 		c.acquired = got
-		if err = try(c.answers.keep(ctx, c.key, got, sent)); !IsNotSent(err) {
+		if err = try(c.answers.keep(ctx, c.key, got)); !IsNotSent(err) {
 			return err
 		}
 		pause := delay.Step()
@@ -120,9 +125,11 @@ func (c *Call) acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec, ti
 	helper := sandboxclient.New(c.API, c.Route.Namespace)
 	helper.Deadline, helper.DialTimeout, helper.Clock = timeout, 0, c.Clock
 	var status v1alpha1.SandboxAcquireStatus
+	sent := c.Clock.Now()
 	options := []sandboxclient.AcquireOption{
 		sandboxclient.WithAnswer(func(s v1alpha1.SandboxAcquireStatus) { status = s }),
 		sandboxclient.WithProgress(func(s v1alpha1.SandboxAcquireStatus) {
+			sent = c.Clock.Now() // another request follows
 			c.Loss.note(s.Created, s.Mount, s.LastDisruption)
 			if c.Waiting != nil {
 				c.Waiting(s)
@@ -144,7 +151,7 @@ func (c *Call) acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec, ti
 	if err == nil {
 		c.Loss.note(sandbox.Created, sandbox.Mount, sandbox.LastDisruption)
 	}
-	return acquired{sandbox, status, c.Clock.Now()}, err
+	return acquired{sandbox, status, sent, c.Clock.Now()}, err
 }
 
 // Record counts and logs a call that has ended. err is nil if the sandbox has answered.

@@ -85,20 +85,26 @@ func (g *Gateway) Close() {
 
 // Release releases the route's sandbox, or all of its session if it names neither a sandbox nor an instance.
 func (g *Gateway) Release(ctx context.Context, route Route) error {
-	return g.release(ctx, route, v1alpha1.SandboxReleaseSpec{})
+	g.answers.flush(ctx, route.sameSession) // so the order of this replica's calls and releases depends on no clock
+	_, err := g.release(ctx, route, v1alpha1.SandboxReleaseSpec{})
+	return err
 }
 
-func (g *Gateway) release(ctx context.Context, route Route, spec v1alpha1.SandboxReleaseSpec) error {
-	g.answers.flush(ctx, route.sameSession) // so the order of this replica's calls and releases depends on no clock
+func (g *Gateway) release(ctx context.Context, route Route,
+	spec v1alpha1.SandboxReleaseSpec) (released []v1alpha1.ReleasedClaim, err error) {
 	spec.AgentRuntime, spec.SessionID = route.Runtime, route.Session
 	if route.Sandbox != "" || route.Instance != "" {
 		spec.Handle = route.Handle()
 	}
-	return g.retry(ctx, func() error {
-		_, err := g.API.SandboxClaims(route.Namespace).Release(ctx, v1alpha1.AnyClaim,
+	err = g.retry(ctx, func() error {
+		answer, err := g.API.SandboxClaims(route.Namespace).Release(ctx, v1alpha1.AnyClaim,
 			&v1alpha1.SandboxRelease{Spec: spec}, metav1.CreateOptions{})
+		if err == nil {
+			released = answer.Status.Claims
+		}
 		return err
 	})
+	return released, err
 }
 
 // retryWindow is how long a call to the API server is retried. It outlasts the restart of a server.

@@ -14,6 +14,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/renewals"
 )
 
@@ -103,6 +104,16 @@ func (a *answer) discard() {
 	}
 }
 
+// abandon is discard without the report.
+func (a *answer) abandon() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.unreported = time.Time{}
+	if !a.isDiscarded() {
+		close(a.discarded)
+	}
+}
+
 func (a *answer) isDiscarded() bool {
 	select {
 	case <-a.discarded:
@@ -117,9 +128,9 @@ func (a *answer) isDiscarded() bool {
 func (a *answer) extend(status v1alpha1.SandboxAcquireStatus, sent time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	validity := time.Duration(status.ReusableForSeconds) * time.Second
-	a.renewAt = sent.Add(validity * 3 / 4)
+	validity := reusableFor(status)
 	a.until = sent.Add(validity)
+	a.renewAt = a.until.Add(-min(validity, lifecycle.MaxReuse) / 4) // after a wait, most of the validity has passed
 	if at := status.AnsweredAt; at != nil {
 		a.offset = clockOffset(sent, at.Time, a.clock.Now())
 	}

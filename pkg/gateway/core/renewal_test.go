@@ -15,6 +15,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 )
 
@@ -30,9 +31,11 @@ type playedServer struct {
 	status   v1alpha1.SandboxAcquireStatus
 	refusal  error
 	latency  time.Duration // of a report
+	wait     time.Duration // of an acquire, which the server adds to the time of its reuse
 	acquires int
 	touches  int
 	reports  []v1alpha1.SandboxAcquireSpec
+	ends     []v1alpha1.ReleasedClaim
 }
 
 // serverClockAhead is how far the played server's clock is ahead of the gateway's.
@@ -55,16 +58,18 @@ func (s *playedServer) SandboxClaims(string) sandboxv1alpha1.SandboxClaimInterfa
 func (s *playedServer) Acquire(_ context.Context, _ string, body *v1alpha1.SandboxAcquire,
 	_ metav1.CreateOptions) (*v1alpha1.SandboxAcquire, error) {
 	s.mu.Lock()
-	var latency time.Duration
+	var latency, waited time.Duration
 	if body.Spec.UsedAt == nil {
 		s.acquires++
+		waited = s.wait
 	} else {
 		s.reports = append(s.reports, body.Spec)
 		latency = s.latency
 	}
 	answer, err := &v1alpha1.SandboxAcquire{Status: s.status}, s.refusal
 	s.mu.Unlock()
-	answer.Status.ReusableForSeconds = 4
+	time.Sleep(waited)
+	answer.Status.ReusableForSeconds = 4 + int32(waited.Seconds())
 	answer.Status.AnsweredAt = &metav1.MicroTime{Time: time.Now().Add(serverClockAhead)}
 	time.Sleep(latency)
 	return answer, err
@@ -76,6 +81,13 @@ func (s *playedServer) Touch(context.Context, string, *v1alpha1.SandboxTouch,
 	defer s.mu.Unlock()
 	s.touches++
 	return &v1alpha1.SandboxTouch{}, s.refusal
+}
+
+func (s *playedServer) Release(context.Context, string, *v1alpha1.SandboxRelease,
+	metav1.CreateOptions) (*v1alpha1.SandboxRelease, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return &v1alpha1.SandboxRelease{Status: v1alpha1.SandboxReleaseStatus{Claims: s.ends}}, s.refusal
 }
 
 func (s *playedServer) with(change func()) {
@@ -112,6 +124,53 @@ func (s *playedServer) begin() (running context.Context, end func()) {
 		return nil
 	}))
 	return running, func() { cut(nil) }
+}
+
+func TestAnswer_AfterAWait_IsReusedAndRenewedLikeAnyOther(t *testing.T) {
+	afterOneCall(t, func(t *testing.T, s *playedServer) {
+		s.pass(time.Minute)
+		s.with(func() { s.wait = 20 * time.Second })
+		require.NoError(t, s.call())
+		require.NoError(t, s.call())
+		s.pass(3*time.Second - time.Millisecond)
+		s.assertGot(2, 0)
+		assert.Zero(t, s.touches, "the server has checked the caller after the wait")
+		s.pass(time.Millisecond)
+		s.assertGot(2, 1)
+	})
+}
+
+func TestEnd_ReportsOnlyTheCallsThatStillMatter(t *testing.T) {
+	ofSession := Route{Namespace: "team", Runtime: "agent", Session: "s"}
+	ofToken := RouteOfGrant(callertoken.Grant{Namespace: "team", Runtime: "agent", Session: "s", UID: "1"})
+	ended := []v1alpha1.ReleasedClaim{{UID: "1"}}
+	for name, tt := range map[string]struct {
+		route   Route
+		ends    []v1alpha1.ReleasedClaim
+		refusal error
+		reports int
+	}{
+		"calls with the ended sandbox's token":  {route: ofToken, ends: ended},
+		"calls that can keep the whole session": {route: ofSession, ends: ended, reports: 1},
+		"calls to another sandbox":              {route: ofToken, ends: []v1alpha1.ReleasedClaim{{UID: "2"}}, reports: 1},
+		"the end is refused":                    {route: ofToken, refusal: apierrors.NewBadRequest("no"), reports: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			afterOneCall(t, func(t *testing.T, s *playedServer) {
+				s.pass(time.Minute)
+				succeed := func(*sandboxclient.Sandbox) error { return nil }
+				for range 2 {
+					require.NoError(t, s.gateway.NewCall(tt.route).Do(t.Context(), succeed))
+				}
+				s.with(func() { s.ends, s.refusal = tt.ends, tt.refusal })
+				err := Runtime{Gateway: s.gateway, Route: ofSession}.End(t.Context(), "s", "shell/default")
+				assert.Equal(t, tt.refusal, err)
+				s.assertGot(2, tt.reports)
+				s.pass(time.Minute)
+				s.assertGot(2, tt.reports)
+			})
+		})
+	}
 }
 
 func TestRunningCall_IsKeptByTheRenewalsOfItsAnswer_WhichCancelNoRelease(t *testing.T) {

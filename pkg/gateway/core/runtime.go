@@ -69,7 +69,7 @@ func (a Runtime) acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec, 
 	// The first request with the token mostly comes here too, and need not ask again.
 	a.trust(status.Token, grant.Namespace, grantVerifiedFor)
 	ofGrant := WithToken(ctx, status.Token)
-	a.answers.keep(ofGrant, answerKeyOf(ofGrant, RouteOfGrant(grant)), got, c.began)
+	a.answers.keep(ofGrant, answerKeyOf(ofGrant, RouteOfGrant(grant)), got)
 	return status, nil
 }
 
@@ -167,8 +167,12 @@ func (a Runtime) SetHosts(ctx context.Context, info *v1alpha1.SandboxInfo, list 
 // End releases a sandbox without grace.
 func (a Runtime) End(ctx context.Context, session, handle string) error {
 	route := a.routeTo(session, handle)
-	err := a.release(ctx, route, v1alpha1.SandboxReleaseSpec{Now: true})
-	a.answers.flush(ctx, route.sameSession) // a call may have got an answer just before the release
+	// Calls that can cancel the release of the session's other sandboxes must be reported while this one exists.
+	resumesSession := func(other Route) bool { return route.sameSession(other) && other.AcquireSpec().ResumeSession }
+	a.answers.flush(ctx, resumesSession)
+	ended, err := a.release(ctx, route, v1alpha1.SandboxReleaseSpec{Now: true})
+	a.answers.abandon(ended)
+	a.answers.flush(ctx, route.sameSession)
 	return err
 }
 
