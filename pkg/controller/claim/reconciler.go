@@ -14,6 +14,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
@@ -27,8 +28,12 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/spans"
 )
 
-// atOnce is the delay of a requeue for a claim that has expired during its reconcile.
-const atOnce = time.Millisecond
+const (
+	// atOnce is the delay of a requeue for a claim that has expired during its reconcile.
+	atOnce = time.Millisecond
+	// cacheSkew is how much later than its Sandbox a claim usually shows the transaction that has changed both.
+	cacheSkew = 50 * time.Millisecond
+)
 
 // Reconciler reconciles SandboxClaims.
 type Reconciler struct {
@@ -92,8 +97,8 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request) (
 	if expiry.Delete {
 		return r.expire(ctx, claim, s)
 	}
-	if wait, err := r.promoteFirst(ctx, claim, runtime, expiry); err != nil || wait > 0 {
-		return reconcile.Result{RequeueAfter: wait}, err
+	if after, err := r.promoteFirst(ctx, claim, runtime, expiry); err != nil || after > 0 {
+		return reconcile.Result{RequeueAfter: after}, err
 	}
 	return r.update(ctx, claim, s, group, runtime, expiry)
 }
@@ -144,7 +149,7 @@ func runtimeOf(claim *v1alpha1.SandboxClaim) types.NamespacedName {
 }
 
 // withSandbox returns a claim and its Sandbox. One transaction makes the two Bound and Ready, and each has a cache of its own. If only one of them
-// shows it, the other is read live.
+// shows it, the other is read again.
 func (r *Reconciler) withSandbox(ctx context.Context, claim *v1alpha1.SandboxClaim) (*v1alpha1.SandboxClaim, *v1alpha1.Sandbox, error) {
 	s, err := sandboxOf(ctx, r.Own, claim)
 	switch {
@@ -152,12 +157,29 @@ func (r *Reconciler) withSandbox(ctx context.Context, claim *v1alpha1.SandboxCla
 	case s == nil, claim.Status.Phase == v1alpha1.PhaseBound && s.Status.ReadyAt == nil:
 		s, err = sandboxOf(ctx, r.Own.Live, claim)
 	case lifecycle.BoundWith(claim, s):
-		live := &v1alpha1.SandboxClaim{}
-		if err = r.Own.Live.Get(ctx, client.ObjectKeyFromObject(claim), live); err == nil && s.IsFor(live) && live.Status.Phase == v1alpha1.PhaseBound {
-			claim = live
+		var later *v1alpha1.SandboxClaim
+		later, err = r.laterState(ctx, claim)
+		if err == nil && s.IsFor(later) && later.Status.Phase == v1alpha1.PhaseBound {
+			claim = later
 		}
 	}
 	return claim, s, err
+}
+
+// laterState returns a claim whose change is probably on its way to the cache. It reads live only if that does not
+// arrive within cacheSkew.
+func (r *Reconciler) laterState(ctx context.Context, claim *v1alpha1.SandboxClaim) (*v1alpha1.SandboxClaim, error) {
+	key := client.ObjectKeyFromObject(claim)
+	cached := &v1alpha1.SandboxClaim{}
+	changed := func(ctx context.Context) (bool, error) {
+		err := r.Own.Get(ctx, key, cached)
+		return cached.Status.Phase != claim.Status.Phase, err
+	}
+	if wait.PollUntilContextTimeout(ctx, setup.CachePoll, cacheSkew, false, changed) == nil {
+		return cached, nil
+	}
+	live := &v1alpha1.SandboxClaim{}
+	return live, r.Own.Live.Get(ctx, key, live)
 }
 
 // sandboxOf reads the Sandbox that the claim is bound to. It returns nil if there is none: controller/places then writes the claim's status.

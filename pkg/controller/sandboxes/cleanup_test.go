@@ -3,12 +3,14 @@ package sandboxes
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/event"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
@@ -110,10 +112,37 @@ func TestClaimEnded(t *testing.T) {
 	}
 }
 
+func TestClaimEnded_ItIsReadLive_UnlessTheWatchHasShownItsDeletion(t *testing.T) {
+	for name, tt := range map[string]struct {
+		change func(*v1alpha1.SandboxClaim)
+		reads  bool
+	}{
+		"its deletion":                {func(*v1alpha1.SandboxClaim) {}, false},
+		"that of an earlier namesake": {func(c *v1alpha1.SandboxClaim) { c.UID = "earlier" }, true},
+		"that of its earlier name":    {func(c *v1alpha1.SandboxClaim) { c.Name = "earlier" }, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := readyWorld(t)
+			shown := setuptest.Claim("a")
+			tt.change(shown)
+			w.Delete("a", &v1alpha1.SandboxClaim{})
+			assert.True(t, w.r.rememberDeletions().Delete(event.TypedDeleteEvent[*v1alpha1.SandboxClaim]{Object: shown}))
+			did, _, err := w.look()
+			require.NoError(t, err)
+			assert.Equal(t, tt.reads, slices.Contains(did, "read SandboxClaim"))
+			assert.Contains(t, did, "delete Sandbox")
+		})
+	}
+}
+
 func TestMissingObject_TheStoreIsNotConfirmed_NothingIsDeleted(t *testing.T) {
 	for name, lose := range map[string]func(*world){
 		"the claim":   func(w *world) { w.Delete("a", &v1alpha1.SandboxClaim{}) },
 		"the Sandbox": (*world).remove,
+		"the claim, as the watch has shown": func(w *world) {
+			w.Delete("a", &v1alpha1.SandboxClaim{})
+			w.r.rememberDeletions().Delete(event.TypedDeleteEvent[*v1alpha1.SandboxClaim]{Object: setuptest.Claim("a")})
+		},
 		"the Sandbox, and another has its name": func(w *world) {
 			w.remove()
 			w.Create(setuptest.Sandbox(setuptest.Claim("a")))

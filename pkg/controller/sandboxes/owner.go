@@ -4,11 +4,15 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
+	"sigs.k8s.io/controller-runtime/pkg/event"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes/internal/step"
@@ -30,16 +34,41 @@ func (r *Reconciler) findOwner(ctx context.Context, w *step.Work) (owner client.
 		}
 		return owner, false, err
 	}
-	if err == nil && owner == nil { // the cache may lag behind
+	if err == nil && owner == nil && !r.sawDeletion(s) { // the cache may not have the owner yet
 		owner, err = step.ReadOwner(ctx, r.Own.Live, s)
-		if err == nil && owner == nil {
-			err = r.Confirm(ctx)
-		}
+	}
+	if err == nil && owner == nil {
+		err = r.Confirm(ctx)
 	}
 	if err != nil {
 		return nil, false, fmt.Errorf("looking for the claim of Sandbox %s: %w", w.Key(), err)
 	}
 	return owner, !noteOwner(w, owner), nil
+}
+
+// deletionTTL is how long the deletion of a claim is remembered. Afterwards it takes a live read.
+const deletionTTL = time.Minute
+
+// deletedClaim has the name too, because a migration deletes a claim under its old name and keeps its UID.
+type deletedClaim struct {
+	name string
+	uid  types.UID
+}
+
+// rememberDeletions passes all events, and remembers the claims that were deleted.
+func (r *Reconciler) rememberDeletions() predicate.TypedPredicate[*v1alpha1.SandboxClaim] {
+	return predicate.TypedFuncs[*v1alpha1.SandboxClaim]{
+		DeleteFunc: func(e event.TypedDeleteEvent[*v1alpha1.SandboxClaim]) bool {
+			r.deleted.Set(deletedClaim{e.Object.Name, e.Object.UID}, nil, deletionTTL)
+			return true
+		},
+	}
+}
+
+// sawDeletion reports whether the watch has shown the deletion of the claim that a Sandbox is bound to.
+func (r *Reconciler) sawDeletion(s *v1alpha1.Sandbox) bool {
+	_, seen := r.deleted.Get(deletedClaim{s.Spec.ClaimRef.Name, s.Spec.ClaimRef.UID})
+	return seen
 }
 
 // noteOwner sets w.Claim, and reports whether the claim or the session needs the Sandbox.

@@ -14,6 +14,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	expiring "k8s.io/apimachinery/pkg/util/cache"
 	utilerrors "k8s.io/apimachinery/pkg/util/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
@@ -43,6 +44,8 @@ type Findings = step.Findings
 type Reconciler struct {
 	setup.Clusters
 	steps []listedStep
+	// deleted has a deletedClaim for each claim that was deleted within deletionTTL.
+	deleted *expiring.Expiring
 
 	network    *network.Step
 	pods       *pods.Step
@@ -59,7 +62,7 @@ type Reconciler struct {
 var _ reconcile.Reconciler = &Reconciler{}
 
 func newReconciler(to setup.Clusters, egress *proxies.Reconciler, found *Findings) *Reconciler {
-	r := &Reconciler{Clusters: to}
+	r := &Reconciler{Clusters: to, deleted: expiring.NewExpiringWithClock(to.Clock)}
 	c := &r.Clusters
 	r.network = network.New(c, egress, found)
 	r.pods = pods.New(c, r.network, found)

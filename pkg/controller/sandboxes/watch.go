@@ -50,7 +50,7 @@ func Add(ctx context.Context, to setup.Clusters, egress *proxies.Reconciler, fou
 		WatchesRawSource(setup.WatchBatched(own, &v1alpha1.Sandbox{}, setup.Itself, setup.TakenDelay, setup.Taken())).
 		WatchesRawSource(setup.Watch(own, &v1alpha1.Sandbox{}, ifAwaited, nil, setup.Taken())).
 		WatchesRawSource(setup.Watch(own, &v1alpha1.SandboxClaim{}, sandboxOfClaim, nil,
-			predicate.Or(claimEnds(), hostsReplaced()))).
+			r.rememberDeletions(), predicate.Or(claimEnds(), hostsReplaced()))).
 		WatchesRawSource(setup.Watch(own, &v1alpha1.AgentSession{}, sandboxOfSession, nil, sessionGoes())).
 		WatchesRawSource(setup.Watch(host, &corev1.Pod{}, r.withGroup, podPriority,
 			r.pods.RememberLastState(), podStateChanged())).
