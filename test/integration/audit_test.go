@@ -33,7 +33,7 @@ rules:
 - level: RequestResponse
   resources: [{group: sandbox.omnia, resources: [sandboxclaims/acquire, sandboxclaims/enrol, connectionsessions]}]
 - level: Metadata
-  verbs: [create]
+  verbs: [get, list, create, update, patch, delete]
   resources: [{group: sandbox.omnia}]
 - level: None
 `
