@@ -4,15 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/rest"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -35,11 +38,22 @@ type Gateway struct {
 
 // StartGateway runs the gateway's replicas on the real node, until stop is called.
 func (c *Cluster) StartGateway(ctx context.Context) (_ *Gateway, stop func() error, _ error) {
+	return c.StartGatewayFrom(ctx, "")
+}
+
+// StartGatewayFrom is StartGateway with this binary. An empty one means this tree's.
+func (c *Cluster) StartGatewayFrom(ctx context.Context, binary string) (_ *Gateway, stop func() error, err error) {
+	if binary == "" {
+		if binary, err = image.Built(ctx, c.Root, "./cmd/"+GatewayName); err != nil {
+			return nil, nil, err
+		}
+	}
 	stop = func() error {
 		_, err := c.Kubectl(context.WithoutCancel(ctx), "--namespace", SystemNamespace, "delete", "--ignore-not-found", gatewayWorkload)
 		return err
 	}
-	err := errors.Join(stop(), c.LoadImages(ctx, map[string]image.Spec{"./cmd/sandbox-gateway": {Reference: GatewayImage}}))
+	tarball := filepath.Join(c.Info.Dir, "images", GatewayName+".tar")
+	err = errors.Join(stop(), c.LoadImage(ctx, tarball, image.Spec{Reference: GatewayImage, Binary: binary}))
 	if err := errors.Join(err, c.applyGateway(ctx, "rbac", "networkpolicy", "service", "deployment")); err != nil {
 		return nil, nil, err
 	}
@@ -48,8 +62,18 @@ func (c *Cluster) StartGateway(ctx context.Context) (_ *Gateway, stop func() err
 		return nil, nil, errors.Join(err, stop())
 	}
 	g := &Gateway{Address: ip + ":8080"}
-	g.Replicas, err = c.GatewayReplicas(ctx)
+	if g.Replicas, err = c.GatewayReplicas(ctx); err == nil {
+		err = awaitListener(ctx, g.Address)
+	}
 	return g, stop, err
+}
+
+// awaitListener waits until an address accepts connections. kube-proxy routes a Service after its pods are ready.
+func awaitListener(ctx context.Context, address string) error {
+	return wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, PodTimeout, true, func(context.Context) (bool, error) {
+		connection, err := net.DialTimeout("tcp", address, time.Second)
+		return err == nil && connection.Close() == nil, nil
+	})
 }
 
 // GatewayReplicas are the gateway's pods that are ready and do not end.

@@ -19,7 +19,7 @@ const (
 
 const conflict = "409" // the code of HTTP, as metrics spell it
 
-// Write is one kind of write, and how often it was asked for.
+// Write is one kind of write, and how often it was asked for. Requests and EtcdReads use it for reads too.
 type Write struct {
 	// Cluster is whose API our controllers wrote to: host, or own for the server's own group. It is empty but for OwnWrites.
 	Cluster string
@@ -107,8 +107,29 @@ func (c *Change) HostWrites() []Write {
 func (c *Change) EtcdWrites() []Write {
 	return c.writes(etcdSeconds, func(series *dto.Metric) (Write, bool) {
 		w := Write{Group: label(series, "group"), Resource: label(series, "resource"), Verb: label(series, "operation")}
-		return w, w.Verb == "create" || w.Verb == "update" || w.Verb == "delete"
+		return w, isEtcdWrite(w.Verb)
 	})
+}
+
+// Requests are all requests for one API group but watches, most frequent first.
+func (c *Change) Requests(group string) []Write {
+	return c.writes(requestsTotal, func(series *dto.Metric) (Write, bool) {
+		w := Write{Resource: label(series, "resource"), Subresource: label(series, "subresource")}
+		w.Verb = label(series, "verb")
+		return w, label(series, "group") == group && w.Resource != "" && w.Verb != "WATCH"
+	})
+}
+
+// EtcdReads are the reads that a Kubernetes API server sent to its etcd, most frequent first.
+func (c *Change) EtcdReads() []Write {
+	return c.writes(etcdSeconds, func(series *dto.Metric) (Write, bool) {
+		w := Write{Group: label(series, "group"), Resource: label(series, "resource"), Verb: label(series, "operation")}
+		return w, !isEtcdWrite(w.Verb)
+	})
+}
+
+func isEtcdWrite(operation string) bool {
+	return operation == "create" || operation == "update" || operation == "delete"
 }
 
 // OwnWrites are the writes that our controllers asked for, most frequent first. Heartbeats are left out.
@@ -125,12 +146,13 @@ func (c *Change) OwnWrites() []Write {
 func (c *Change) IdleWrites() int {
 	sum := 0
 	for _, w := range slices.Concat(c.HostWrites(), c.EtcdWrites(), c.OwnWrites()) {
-		sum += w.asked()
+		sum += w.Asked()
 	}
 	return sum
 }
 
-func (w Write) asked() int { return w.Count + w.Conflicts + w.Refused }
+// Asked is how many were sent, whatever their outcome.
+func (w Write) Asked() int { return w.Count + w.Conflicts + w.Refused }
 
 // writes adds up by how much a metric's series grew, by the kind of write that each series is of; of a series that is of none,
 // kind says false. A kind is a Write without its figures.
@@ -150,7 +172,7 @@ func (c *Change) writes(metric string, kind func(series *dto.Metric) (Write, boo
 	}
 	add(c.after, 1)
 	add(c.before, -1)
-	all := slices.DeleteFunc(slices.Collect(maps.Values(sums)), func(w Write) bool { return w.asked() == 0 })
+	all := slices.DeleteFunc(slices.Collect(maps.Values(sums)), func(w Write) bool { return w.Asked() == 0 })
 	slices.SortFunc(all, byCount)
 	return all
 }
@@ -167,7 +189,7 @@ func (w *Write) figure(code string) *int {
 }
 
 func byCount(a, b Write) int {
-	return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(b.asked(), a.asked()),
+	return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(b.Asked(), a.Asked()),
 		cmp.Compare(a.Group, b.Group), cmp.Compare(a.Resource, b.Resource), cmp.Compare(a.Subresource, b.Subresource),
 		cmp.Compare(a.Verb, b.Verb), cmp.Compare(a.Cluster, b.Cluster))
 }

@@ -115,6 +115,22 @@ func TestEtcdWrites(t *testing.T) {
 	assert.Equal(t, 6, c.IdleWrites())
 }
 
+func TestEtcdReads(t *testing.T) {
+	assert.Equal(t, []Write{
+		{Group: "sandbox.omnia", Resource: "sandboxclaims", Verb: "get", Count: 30},
+		{Group: "sandbox.omnia", Resource: "sandboxclaims", Verb: "listWithCount", Count: 5},
+	}, between(t, etcdBefore, etcdAfter).EtcdReads())
+}
+
+func TestRequests_AreThoseOfOneGroup_WithoutWatches(t *testing.T) {
+	c := between(t, requestsBefore, requestsAfter)
+	assert.Contains(t, c.Requests("apps"), Write{Resource: "deployments", Verb: "LIST", Count: 50})
+	for _, request := range c.Requests("") {
+		assert.NotEqual(t, "WATCH", request.Verb)
+		assert.NotEqual(t, "deployments", request.Resource)
+	}
+}
+
 const ownBefore = `# TYPE sandbox_omnia_controller_writes_total counter
 sandbox_omnia_controller_writes_total{cluster="host",resource="deployments",verb="create"} 7
 `

@@ -70,12 +70,14 @@ func Open(ctx context.Context, options Options) (*Bench, error) {
 }
 
 // startServer starts the benchmark's own server.
-func (b *Bench) startServer(ctx context.Context) error { return b.startServerFrom(ctx, "") }
+func (b *Bench) startServer(ctx context.Context) error {
+	return b.startServerWith(ctx, framework.ServerOptions{})
+}
 
-// startServerFrom starts a server that mounts no image volume, so that a class with toolServer is a floor for others
-// with an init container. An empty binary means this tree's.
-func (b *Bench) startServerFrom(ctx context.Context, binary string) (err error) {
-	options := framework.ServerOptions{Binary: binary, ExtraArgs: []string{"--image-volumes=false"}}
+// startServerWith starts a server that mounts no image volume, so that a class with toolServer is a floor for others
+// with an init container.
+func (b *Bench) startServerWith(ctx context.Context, options framework.ServerOptions) (err error) {
+	options.ExtraArgs = append(options.ExtraArgs, "--image-volumes=false")
 	b.Servers, err = b.StartServers(ctx, options)
 	return err
 }

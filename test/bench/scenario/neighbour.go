@@ -40,7 +40,7 @@ func playNeighbour(ctx context.Context, b *Bench) (_ []report.Section, err error
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, b.replaceServer(context.WithoutCancel(ctx), "")) }()
+	defer func() { err = errors.Join(err, b.replaceServer(context.WithoutCancel(ctx), framework.ServerOptions{})) }()
 	sizes := b.given
 	if len(sizes) == 0 {
 		sizes = []int{500, 5000}
@@ -51,7 +51,7 @@ func playNeighbour(ctx context.Context, b *Bench) (_ []report.Section, err error
 		neighbourInterval)
 	for _, size := range sizes {
 		for _, runtimes := range []int{1, manyRuntimes} {
-			rows, err := b.compareCrowds(ctx, crowd{size, runtimes}, release)
+			rows, err := b.compareCrowds(ctx, crowd{size, runtimes}, release.server)
 			if err != nil {
 				return []report.Section{section}, err
 			}
@@ -93,7 +93,7 @@ func (b *Bench) compareCrowds(ctx context.Context, c crowd, release string) ([]r
 // besideCrowd starts a server from this binary, adds the neighbour's times, and returns how long the burst took.
 func (b *Bench) besideCrowd(ctx context.Context, c crowd, binary string,
 	into *crowded) (burst time.Duration, err error) {
-	if err := b.replaceServer(ctx, binary); err != nil {
+	if err := b.replaceServer(ctx, framework.ServerOptions{Binary: binary}); err != nil {
 		return 0, err
 	}
 	f, err := b.openGatewayOnlyField(ctx)

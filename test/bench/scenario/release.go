@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 
+	"github.com/altairalabs/omnia-sandboxes/hack/image"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
@@ -24,26 +25,34 @@ func (b *Bench) extract(ctx context.Context, commit, path, into string) error {
 	return nil
 }
 
-// buildLastRelease builds the server of lastRelease, and returns its path.
-func (b *Bench) buildLastRelease(ctx context.Context) (_ string, err error) {
+// programs has the paths of a server and a gateway. The zero value means this tree's.
+type programs struct{ server, gateway string }
+
+// buildLastRelease builds the programs of lastRelease.
+func (b *Bench) buildLastRelease(ctx context.Context) (_ programs, err error) {
 	dir, err := os.MkdirTemp("", "release-")
 	if err != nil {
-		return "", err
+		return programs{}, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	if err := b.extract(ctx, lastRelease, ".", dir); err != nil {
-		return "", err
+		return programs{}, err
 	}
-	return framework.BuildServerFrom(ctx, dir, filepath.Join(b.Root, "bin", "sandbox-apiserver-"+lastRelease))
+	built := programs{
+		server:  filepath.Join(b.Root, "bin", lastRelease, framework.ServerName),
+		gateway: filepath.Join(b.Root, "bin", lastRelease, framework.GatewayName),
+	}
+	_, err = framework.BuildServerFrom(ctx, dir, built.server)
+	return built, errors.Join(err, image.Compile(ctx, dir, "./cmd/"+framework.GatewayName, built.gateway))
 }
 
-// replaceServer starts a new server with an empty store. An empty binary means this tree's.
-func (b *Bench) replaceServer(ctx context.Context, binary string) error {
+// replaceServer starts a new server with an empty store.
+func (b *Bench) replaceServer(ctx context.Context, options framework.ServerOptions) error {
 	if err := b.cleared(ctx); err != nil {
 		return err
 	}
 	if err := b.Servers.Close(); err != nil {
 		return err
 	}
-	return b.startServerFrom(ctx, binary)
+	return b.startServerWith(ctx, options)
 }

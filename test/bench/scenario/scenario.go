@@ -69,6 +69,8 @@ func All() []Scenario {
 			realNode: true, full: true, play: whenInstalled(part{play: installed.callLog})},
 		{ID: "tasks", About: "300 short tasks in new and reused pods, beside plain pods and agent-sandbox", own: true,
 			realNode: true, full: true, play: whenInstalled(part{[]string{"--gateway-only"}, installed.tasks})},
+		{ID: "requests", About: "the requests and CPU time of a task, a cold sandbox and a busy conversation",
+			own: true, realNode: true, full: true, play: playRequests},
 		{ID: "images", About: "short tasks in reused pods that change their image, beside one image and a cold start",
 			own: true, realNode: true, full: true,
 			play: whenInstalled(part{[]string{"--gateway-only"}, installed.tasksInImages})},
