@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	utilnet "k8s.io/apimachinery/pkg/util/net"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
@@ -174,7 +175,7 @@ func (s *Server) RemoveEndpoint(ctx context.Context) error {
 	return s.set.cluster.deleteEndpoint(ctx, s)
 }
 
-// WaitReady waits until the server's own readyz says so. The error quotes readyz and the log.
+// WaitReady waits until the server's own readyz says so, and it accepts the administrator. The error quotes the log.
 func (s *Server) WaitReady(ctx context.Context) error {
 	last := errors.New("not asked yet")
 	err := wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, startTimeout, true, func(ctx context.Context) (bool, error) {
@@ -191,11 +192,26 @@ func (s *Server) WaitReady(ctx context.Context) error {
 }
 
 func (s *Server) readyz(ctx context.Context) error {
-	config := s.Direct(rest.AnonymousClientConfig(s.set.cluster.Config))
+	if err := s.get(ctx, rest.AnonymousClientConfig(s.set.cluster.Config), "/readyz?verbose"); err != nil {
+		return err
+	}
+	// The server loads the clients' CA in the background, and until then refuses the administrator's certificate.
+	return s.get(ctx, s.set.cluster.Config, "/version")
+}
+
+// get uses a connection of its own, because one that was opened too early stays without a client certificate.
+func (s *Server) get(ctx context.Context, caller *rest.Config, uri string) error {
+	config := s.Direct(caller)
 	config.Timeout = 10 * time.Second
-	server, err := kubernetes.NewForConfig(config)
+	config.Dial = (&net.Dialer{}).DialContext
+	connection, err := rest.HTTPClientFor(config)
 	if err != nil {
 		return err
 	}
-	return server.Discovery().RESTClient().Get().AbsPath("/readyz").Param("verbose", "").Do(ctx).Error()
+	defer utilnet.CloseIdleConnectionsFor(connection.Transport)
+	server, err := kubernetes.NewForConfigAndClient(config, connection)
+	if err != nil {
+		return err
+	}
+	return server.Discovery().RESTClient().Get().RequestURI(uri).Do(ctx).Error()
 }
