@@ -62,18 +62,27 @@ func (c *Cluster) StartGatewayFrom(ctx context.Context, binary string) (_ *Gatew
 		return nil, nil, errors.Join(err, stop())
 	}
 	g := &Gateway{Address: ip + ":8080"}
-	if g.Replicas, err = c.GatewayReplicas(ctx); err == nil {
-		err = awaitListener(ctx, g.Address)
+	g.Replicas, err = c.GatewayReplicas(ctx)
+	if err != nil {
+		return g, stop, err
 	}
-	return g, stop, err
+	return g, stop, awaitListener(ctx, g.Address)
 }
 
 // awaitListener waits until an address accepts connections. kube-proxy routes a Service after its pods are ready.
 func awaitListener(ctx context.Context, address string) error {
 	return wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, PodTimeout, true, func(context.Context) (bool, error) {
-		connection, err := net.DialTimeout("tcp", address, time.Second)
-		return err == nil && connection.Close() == nil, nil
+		return tryDial(address) == nil, nil
 	})
+}
+
+// tryDial returns an error unless an address accepts a connection.
+func tryDial(address string) error {
+	connection, err := net.DialTimeout("tcp", address, time.Second)
+	if err == nil {
+		_ = connection.Close() // it was accepted, which is all that was asked
+	}
+	return err
 }
 
 // GatewayReplicas are the gateway's pods that are ready and do not end.

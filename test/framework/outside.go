@@ -137,10 +137,7 @@ func (o *Outside) await(ctx context.Context) error {
 		if o.server.ended() {
 			return false, fmt.Errorf("its server ended: %w", o.server.err)
 		}
-		var conn net.Conn
-		if conn, last = net.DialTimeout("tcp", o.Address, time.Second); last == nil {
-			_ = conn.Close() // It came about, which is all that was asked.
-		}
+		last = tryDial(o.Address)
 		return last == nil, nil
 	})
 	if err != nil {

@@ -99,9 +99,7 @@ func (a *answer) discard() {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if !a.isDiscarded() {
-		close(a.discarded)
-	}
+	a.discardLocked()
 }
 
 // abandon is discard without the report.
@@ -109,6 +107,10 @@ func (a *answer) abandon() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.unreported = time.Time{}
+	a.discardLocked()
+}
+
+func (a *answer) discardLocked() {
 	if !a.isDiscarded() {
 		close(a.discarded)
 	}

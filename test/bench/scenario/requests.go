@@ -92,6 +92,7 @@ func (b *Bench) addTasks(ctx context.Context, gatewayBinary string, to *usage) (
 	}
 	defer func() { err = errors.Join(err, n.close(ctx)) }()
 	n.gateway, _, _ = net.SplitHostPort(pods.Address)
+	n.caller.Client = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: conversations}}
 	task := runtimeCaller{n, n.runtime, n.caller}.tasksIn(always(""))
 	run := func(prefix string, count int) error {
 		return spread(ctx, count, countedAtOnce, func(ctx context.Context, i int) error {
@@ -174,9 +175,9 @@ func (b *Bench) openGatewayField(ctx context.Context, class *framework.ClassWrap
 	if err != nil {
 		return n, err
 	}
-	if n.caller, err = n.callerOf(ctx, n.runtime); err != nil {
+	n.caller, err = n.callerOf(ctx, n.runtime)
+	if err != nil {
 		return n, errors.Join(err, n.close(ctx))
 	}
-	n.caller.Client = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: conversations}}
 	return n, nil
 }
