@@ -109,7 +109,9 @@ folder = pathlib.Path(`+strconv.Quote(filepath.Join(e.Dir, e.NS))+`)
 count = lambda: len(Sandbox.list_snapshots("my-agent"))
 async def evaluate(run):
     for n in "123451":
-        await run.end(await run.create(n, Container(build=Recipe(folder, args=(("N", n),), evictable=True)), {}))
+        service = Container(build=Recipe(folder, args=(("N", n),), evictable=True))
+        [sandbox] = await run.create(n, [service], {})
+        await run.end(sandbox)
 asyncio.run(evaluate(Run("test")))
 after_run = count()
 
