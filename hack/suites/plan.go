@@ -53,23 +53,27 @@ const partBudget = 15 * time.Minute
 
 // parts is what `make test-full` runs after quick.
 //
-// These suites spend much of their time waiting, so two lanes of them fill two cores. Keep the two about equally long.
-// Suites that download belong to the first, because side clusters have no network.
+// These suites spend much of their time waiting, so two lanes of them fill two cores. The first lane has the machine's
+// cluster, which a suite needs if it downloads, because side clusters have no network. It is the longer one, so put
+// any other suite into the second.
 var parts = []stage{
 	{
 		onMachine("e2e-sandboxes", "test-coding-agent", "test-manual", "test-release", "test-install",
-			"test-accounting",
-			"test-upgrade-format-3", "test-upgrade-format-2", "test-upgrade-format-1", "test-browser", "test-gvisor",
-			"test-e2b-python", "test-webapps", "test-full-root", "test-inspect", "test-inspect-batch", "test-harbor",
-			"test-snapshots", "test-templates", "test-approval", "test-snapshot-store", "test-upgrade-format-4",
-			"test-quickstart", "test-scores", "test-oracles", "test-reuse", "test-inspect-reuse", "test-hosts",
-			"test-network", "test-groups", "test-services", "test-upgrade-format-5", "test-docker-cpython",
-			"test-docker-tasks", "test-volumes", "test-gpus", "test-work", "verify-slow"),
+			"test-accounting", "test-upgrade-format-1", "test-upgrade-format-2", "test-upgrade-format-3",
+			"test-upgrade-format-4", "test-upgrade-format-5", "test-full-root", "test-inspect", "test-inspect-batch",
+			"test-inspect-reuse", "test-harbor", "test-snapshots", "test-templates", "test-quickstart", "test-scores",
+			"test-oracles", "test-reuse", "test-hosts", "test-network", "test-services", "test-docker-cpython",
+			"test-docker-tasks", "test-volumes", "test-gpus", "test-work"),
 		slices.Concat(
+			// test-doctor builds a release, with the tools that test-release-tool has downloaded.
 			onSideClusters("integration", "property", "test-isolation", "test-chaos", "test-ha", "test-doctor",
-				"test-snapshot-faults", "test-suspension-faults", "test-images", "test-handovers", "property-reuse"),
+				"test-snapshot-faults", "test-suspension-faults", "test-images", "test-handovers", "property-reuse",
+				"test-approval", "test-groups"),
 			// These download first, and then start a side cluster or a virtual machine.
 			onMachine("test-nodes", "test-cgroup-v2"),
+			// These need no cluster.
+			onMachine("test-browser", "test-gvisor", "test-e2b-python", "test-webapps", "test-snapshot-store",
+				"verify-slow"),
 		),
 	},
 	{onMachine("test-abuse")},             // it floods the machine, and measures
