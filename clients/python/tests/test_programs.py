@@ -170,6 +170,9 @@ class Programs(Case):
 
     def test_ctrl_c_kills_the_command(self):
         with start("""
+            # A shell's background job ignores SIGINT, and its children inherit that.
+            import signal
+            signal.signal(signal.SIGINT, signal.default_int_handler)
             try:
                 # The fake gateway notices a disconnect only when it writes.
                 command = "echo $$ >pid; echo begun; while echo >&2; do sleep 0.05; done"
