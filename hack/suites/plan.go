@@ -80,7 +80,8 @@ var parts = []stage{
 	{onMachine("test-oldest-kubernetes")}, // it replaces the machine's cluster
 }
 
-var full = plan{budget: 2 * time.Hour, stages: slices.Concat(quick.stages, parts)}
+// full has a budget that covers its first lane, and the stages before and after that.
+var full = plan{budget: 6 * time.Hour, stages: slices.Concat(quick.stages, parts)}
 
 func onMachine(targets ...string) lane {
 	var suites lane
