@@ -76,7 +76,7 @@ Available Commands:
   ls     List
 
 Flags:
-      --all                Show all
+      --all[=true|false]   Show all
   -n, --namespace string   Where, on
                            two lines (default "a")
 
@@ -104,7 +104,7 @@ func TestAddDeclarations(t *testing.T) {
 	assert.Equal(t, promises{"A": "class extends B", "A.create": "", "A.create.depth": "", "A.name": ""}, got)
 }
 
-// tree has the packages of one version, by their paths.
+// tree has the packages of one version, by their paths. A path that starts with example.com is in another module.
 type tree map[string]*types.Package
 
 func (in tree) Import(path string) (*types.Package, error) { return in[path], nil }
@@ -113,7 +113,11 @@ func (in tree) compile(t *testing.T, path, source string) *types.Package {
 	files := token.NewFileSet()
 	file, err := parser.ParseFile(files, "p.go", "package p\n"+source, 0)
 	require.NoError(t, err)
-	in[path], err = (&types.Config{Importer: in}).Check(module+"/"+path, files, []*ast.File{file}, nil)
+	fullPath := module + "/" + path
+	if strings.HasPrefix(path, "example.com/") {
+		fullPath = path
+	}
+	in[path], err = (&types.Config{Importer: in}).Check(fullPath, files, []*ast.File{file}, nil)
 	require.NoError(t, err)
 	return in[path]
 }
@@ -132,6 +136,18 @@ func TestDiffGo_ATypeBehindAnAlias_IsComparedByItsMembers(t *testing.T) {
 		assert.Regexp(t, `a\.T\.F: changed from int to string`, found)
 		assert.Regexp(t, `a\.T\.M: removed`, found)
 	}
+}
+
+func TestDiffGo_ATypeThatADependencyMoves_IsNoBreak_IfAnAliasStays(t *testing.T) {
+	version := func(raw, used string) []*types.Package {
+		in := tree{}
+		in.compile(t, "example.com/text", "type Value []byte")
+		in.compile(t, "example.com/json", `import text "example.com/text"; type Other text.Value; type Raw `+raw)
+		return []*types.Package{in.compile(t, "a", `import json "example.com/json"; func Use(json.`+used+`) {}`)}
+	}
+	assert.Empty(t, diffGo(version("[]byte", "Raw"), version("= text.Value", "Raw")))
+	assert.Empty(t, diffGo(version("= text.Value", "Raw"), version("= text.Value", "Raw")))
+	assert.Len(t, diffGo(version("[]byte", "Raw"), version("= text.Value", "Other")), 1)
 }
 
 func TestDiffGo(t *testing.T) {

@@ -90,6 +90,39 @@ func adoptAliasedTypes(public []*types.Package) {
 	}
 }
 
+// followMovedTypes gives each released type of a dependency its new name, if the dependency has since made it an alias.
+// Go did that to json.RawMessage. apidiff compares such types by name, but programs notice no difference.
+func followMovedTypes(released, offered []*types.Package) {
+	current := dependencyTypes(offered)
+	for name, old := range dependencyTypes(released) {
+		alias, found := current[name]
+		if !found || !alias.IsAlias() || old.IsAlias() {
+			continue
+		}
+		if moved, ok := types.Unalias(alias.Type()).(*types.Named); ok {
+			*old = *types.NewTypeName(old.Pos(), moved.Obj().Pkg(), moved.Obj().Name(), old.Type())
+		}
+	}
+}
+
+// dependencyTypes returns the known types of the packages that these import from other modules, by their full names.
+func dependencyTypes(public []*types.Package) map[string]*types.TypeName {
+	out := map[string]*types.TypeName{}
+	for _, p := range public {
+		for _, imported := range p.Imports() {
+			if strings.HasPrefix(imported.Path(), module+"/") {
+				continue
+			}
+			for _, name := range imported.Scope().Names() {
+				if found, isType := imported.Scope().Lookup(name).(*types.TypeName); isType {
+					out[imported.Path()+"."+name] = found
+				}
+			}
+		}
+	}
+	return out
+}
+
 func isInternal(p *types.Package) bool {
 	return p != nil && slices.Contains(strings.Split(p.Path(), "/"), "internal")
 }
@@ -97,6 +130,7 @@ func isInternal(p *types.Package) bool {
 func diffGo(released, offered []*types.Package) []breakage {
 	adoptAliasedTypes(released)
 	adoptAliasedTypes(offered)
+	followMovedTypes(released, offered)
 	var out []breakage
 	for _, old := range released {
 		path := strings.TrimPrefix(old.Path(), module+"/")
