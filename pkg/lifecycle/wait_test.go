@@ -26,8 +26,8 @@ func TestWithdraw(t *testing.T) {
 		"an old renewTime by another clock: counted from seen": {lease: lease, seen: 0, after: 35 * time.Second},
 		"a second before: kept":                                {lease: lease, seen: 34 * time.Second, after: time.Second},
 		"pending: kept, its pod may be a pull from ready":      {phase: v1alpha1.PhasePending, lease: lease, seen: time.Hour},
-		"bound: kept":                               {phase: v1alpha1.PhaseBound, lease: lease, seen: time.Hour},
-		"mounts a project: kept":                    {lease: lease, mounts: project, seen: time.Hour},
+		"bound: kept":            {phase: v1alpha1.PhaseBound, lease: lease, seen: time.Hour},
+		"mounts a project: kept": {lease: lease, mounts: project, seen: time.Hour},
 		"no lease, by hand or not waited for: kept": {seen: time.Hour},
 	}
 	for name, tt := range tests {

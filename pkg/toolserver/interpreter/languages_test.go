@@ -118,12 +118,12 @@ func TestJavaScript_AnError_IsReported_AndKeepsTheState(t *testing.T) {
 	js := speaking(t, "javascript")
 	js.succeed("let kept = 1")
 	for code, traceback := range map[string]string{
-		"\nnull.x":                                   `^TypeError: .*\n    at code-\d+:2:6$`,
-		"\nlet = = 1":                                `^SyntaxError: .*\n    at code-\d+:2$`,
-		"import 'fs'\nlet = = 1":                     `^SyntaxError: .*2:6\)$`,
-		`import { absent } from "fs"`:                "no export named absent",
-		`process.exitCode = 2`:                       "^ExitStatus: 2$",
-		`throw "text"`:                               "^Error: text$",
+		"\nnull.x":                    `^TypeError: .*\n    at code-\d+:2:6$`,
+		"\nlet = = 1":                 `^SyntaxError: .*\n    at code-\d+:2$`,
+		"import 'fs'\nlet = = 1":      `^SyntaxError: .*2:6\)$`,
+		`import { absent } from "fs"`: "no export named absent",
+		`process.exitCode = 2`:        "^ExitStatus: 2$",
+		`throw "text"`:                "^Error: text$",
 		`Promise.reject(new RangeError("late")); 1`:  "^RangeError: late",
 		`setTimeout(() => { throw Error("timer") })`: "timer",
 	} {
