@@ -9,7 +9,7 @@ set -o errexit -o nounset -o pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 config=hack/tools/scripts
-python_tools=(ruff==0.16.9 mypy==2.3.0 griffelib==2.5.0)
+python_tools=(ruff==0.17.8 mypy==2.5.0 griffelib==2.5.0)
 python_env=bin/python-tools
 
 install_python_tools() {
