@@ -232,6 +232,7 @@ linters:
           msg: lifecycle, mounts, hostobjects and explain read no clock; take the time as an argument
     modernize:
       disable:
+        - embedlit # Naming the embedded struct shows where a field belongs.
         - newexpr # ptr.To is what everything around Kubernetes says.
         - omitzero # omitempty is the API convention, and it is part of the wire.
     nolintlint:

@@ -17,7 +17,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       # The local cluster runs a kubelet and a container runtime in here.
       options: --privileged --cgroupns=host --init --shm-size=1g
       volumes:

@@ -15,7 +15,7 @@ const (
 	stripped         = "-ldflags=-s -w"
 	// kubernetesVersion must be what hack/tools/kubernetes/go.mod requires; a test compares them. The linker writes it
 	// into the programs, which otherwise call themselves v0.0.0.
-	kubernetesVersion = "v1.37.2"
+	kubernetesVersion = "v1.37.3"
 	kubernetesStamp   = stripped +
 		" -X k8s.io/component-base/version.gitVersion=" + kubernetesVersion +
 		" -X k8s.io/component-base/version.gitMajor=1 -X k8s.io/component-base/version.gitMinor=37"

@@ -25,7 +25,7 @@ const firstGenericSection = "\nEtcd flags:\n"
 var (
 	flagSection = regexp.MustCompile(`(?m)^(\w[\w ]*) flags:\n((?:\n| .*\n)+)`)
 	// flagStart matches a flag's name and type, as both flag and pflag print them.
-	flagStart   = regexp.MustCompile(`(?m)^ {2,6}(?:-\w, )?--?([\w-]+)(?: (\S+))?`)
+	flagStart   = regexp.MustCompile(`(?m)^ {2,6}(?:-\w, )?--?([\w-]+)(?:\[=true\|false\]| (\S+))?`)
 	flagDefault = regexp.MustCompile(`^(.*) \(default(:?) (.*)\)$`)
 )
 

@@ -28,7 +28,7 @@ var (
 	commandList = regexp.MustCompile(`(?m)^[\w ]*[Cc]ommands:\n((?:  .*\n)+)`)
 	flagList    = regexp.MustCompile(`(?m)^Flags:\n((?:  .*\n)+)`)
 	// repeated is the same for every command: the help flag, the global flags and all that follows them.
-	repeated = regexp.MustCompile(`(?m)^ +-h, --help .*\n|^Global Flags:\n(?s:.*)`)
+	repeated = regexp.MustCompile(`(?m)^ +-h, --help\b.*\n|^Global Flags:\n(?s:.*)`)
 )
 
 const pluginIntro = "# Plugin reference\n\n" +

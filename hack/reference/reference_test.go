@@ -110,7 +110,7 @@ func TestPluginPage_ListsNestedCommandsWithTheirOwnFlags(t *testing.T) {
 	const global = "\nGlobal Flags:\n      --context string   the context\n"
 	help := map[string]string{
 		"":           "Available Commands:\n  help  Help\n  key   Manage keys\n\nFlags:\n      --context string   the context\n",
-		"key":        "Available Commands:\n  create  Create a key\n\nFlags:\n  -h, --help   help for key\n" + global,
+		"key":        "Available Commands:\n  create  Create a key\n\nFlags:\n  -h, --help[=true|false]   help for key\n" + global,
 		"key create": "Create a key\n\nFlags:\n  -h, --help   help for create\n      --ttl duration   lifetime\n" + global,
 	}
 	page, err := pluginPage(fakeHelp(help))

@@ -89,7 +89,7 @@ func queriesWithoutData(ctx context.Context, prometheus promv1.API, panels []pan
 	now := time.Now()
 	for _, p := range panels {
 		for _, target := range p.Targets {
-			got, _, err := prometheus.QueryRange(ctx, withInterval(target.Expr), promv1.Range{Start: now.Add(-3 * time.Hour), End: now, Step: step})
+			got, _, _, err := prometheus.QueryRange(ctx, withInterval(target.Expr), promv1.Range{Start: now.Add(-3 * time.Hour), End: now, Step: step})
 			if err != nil {
 				return nil, fmt.Errorf("querying %s: %w", p.Title, err)
 			}

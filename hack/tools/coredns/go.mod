@@ -1,7 +1,7 @@
 // Builds CoreDNS for the local cluster. It is a module of its own, because only a cluster with --dns needs it.
 module github.com/altairalabs/omnia-sandboxes/hack/tools/coredns
 
-go 1.26.6
+go 1.27.0
 
 tool github.com/altairalabs/omnia-sandboxes/hack/tools/coredns
 

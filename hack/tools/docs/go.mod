@@ -2,7 +2,7 @@
 // other tools do. Run it through hack/update-docs.sh.
 module github.com/altairalabs/omnia-sandboxes/hack/tools/docs
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/elastic/crd-ref-docs
 

@@ -1,7 +1,7 @@
 // Builds the controller of kubernetes-sigs/agent-sandbox, which the benchmark measures beside this server. Nothing else depends on it.
 module github.com/altairalabs/omnia-sandboxes/hack/tools/peer
 
-go 1.26.0
+go 1.27.0
 
 tool sigs.k8s.io/agent-sandbox/cmd/agent-sandbox-controller
 

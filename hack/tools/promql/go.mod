@@ -2,7 +2,7 @@
 // requirements reaches the product's go.mod.
 module github.com/altairalabs/omnia-sandboxes/hack/tools/promql
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/prometheus/common v0.70.1

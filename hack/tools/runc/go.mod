@@ -1,12 +1,12 @@
 // Builds runc for the local cluster; apart, because it is the only program that needs a C compiler.
 module github.com/altairalabs/omnia-sandboxes/hack/tools/runc
 
-go 1.26.6
+go 1.27.0
 
 tool github.com/opencontainers/runc
 
 require (
-	cyphar.com/go-pathrs v0.2.6 // indirect
+	cyphar.com/go-pathrs v0.2.7 // indirect
 	github.com/aperturerobotics/protobuf-go-lite v0.19.0 // indirect
 	github.com/checkpoint-restore/go-criu/v8 v8.5.0 // indirect
 	github.com/containerd/console v1.0.5 // indirect
@@ -18,9 +18,8 @@ require (
 	github.com/moby/sys/mountinfo v0.7.3 // indirect
 	github.com/moby/sys/user v0.5.1 // indirect
 	github.com/moby/sys/userns v0.2.1 // indirect
-	github.com/mrunalp/fileutils v0.5.1 // indirect
 	github.com/opencontainers/cgroups v0.1.2 // indirect
-	github.com/opencontainers/runc v1.6.0 // indirect
+	github.com/opencontainers/runc v1.6.1 // indirect
 	github.com/opencontainers/runtime-spec v1.3.0 // indirect
 	github.com/opencontainers/selinux v1.15.1 // indirect
 	github.com/seccomp/libseccomp-golang v0.12.0 // indirect
