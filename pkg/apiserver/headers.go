@@ -8,11 +8,10 @@ import (
 	genericapiserver "k8s.io/apiserver/pkg/server"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
-	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 )
 
-// The generic server reads up to 1 MiB of headers, and tiny fields take some 30 times their size in memory. It does its
-// own TLS, so package headerlimit cannot count them as they arrive. Instead, only a few connections at a time may send
+// The generic server reads a header of up to 1 MiB and 16,384 fields, because the front proxy sends a field for each
+// group of a user. Tiny fields take some 30 times their size in memory, so only a few connections at a time may send
 // many bytes while none of their requests is being served.
 
 const (
@@ -20,9 +19,6 @@ const (
 	smallHeaderBytes = 32 << 10
 	// maxLargeHeaders is how many connections may send more. A further one closes the oldest of the busiest address.
 	maxLargeHeaders = 4
-	// maxHeaderFields is high because the front proxy sends a field for each group of a user. The generic server has
-	// the same limit when it is built with Go 1.27.
-	maxHeaderFields = 16384
 )
 
 // headerMeter is a listener whose connections have that limit. It needs meterHeaders in the handler chain.
@@ -47,17 +43,13 @@ func (m *headerMeter) Accept() (net.Conn, error) {
 	return metered, nil
 }
 
-// meterHeaders refuses a request with too many fields, and exempts the connection of any other while it is served.
+// meterHeaders exempts the connection of a request while that is served.
 func meterHeaders(next http.Handler, serving *genericapiserver.SecureServingInfo) http.Handler {
 	if serving == nil {
 		return next
 	}
 	meter := serving.Listener.(*headerMeter)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if headerlimit.Fields(r.Header, r.Trailer) > maxHeaderFields {
-			headerlimit.Refuse(w, maxHeaderFields)
-			return
-		}
 		if found, ok := meter.open.Load(r.RemoteAddr); ok {
 			conn := found.(*meteredConn)
 			conn.addRequests(1)

@@ -27,6 +27,7 @@ func metered(t *testing.T) (send func(text string) net.Conn) {
 	server.Config.Handler = meterHeaders(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
 	}), &genericapiserver.SecureServingInfo{Listener: server.Listener})
+	server.Config.MaxHeaderValueCount = 16384 // as in the generic server
 	server.StartTLS()
 	waittest.CloseAtEnd(t, server)
 	return func(text string) net.Conn {
@@ -52,7 +53,7 @@ func TestHeaderMeter_OnlyAFewLargeHeadersAreReadAtOnce(t *testing.T) {
 	const sent, allowed = 10, maxLargeHeaders / 2 // for one address
 	send, ended := metered(t), make(chan error, sent)
 	for range sent {
-		conn := send(requestStart + strings.Repeat("a:\n", smallHeaderBytes))
+		conn := send(requestStart + "A: " + strings.Repeat("a", 3*smallHeaderBytes))
 		go func() {
 			_, err := conn.Read(make([]byte, 1))
 			ended <- err
@@ -77,6 +78,4 @@ func TestHeaderMeter_BodiesAndUsersWithManyGroups_AreServed(t *testing.T) {
 		fmt.Fprint(conn, "a")
 		assert.Equal(t, http.StatusOK, statusOn(t, conn))
 	}
-	tooMany := send(requestStart + strings.Repeat("a:\n", maxHeaderFields+1) + "\r\n")
-	assert.Equal(t, http.StatusRequestHeaderFieldsTooLarge, statusOn(t, tooMany))
 }

@@ -1,8 +1,9 @@
 // Package headerlimit limits the number of fields in the HTTP headers that servers and clients read.
 //
-// net/http limits only a header's bytes, and a tiny field takes some 30 times its size in memory. So the lines of an
-// HTTP/1 header are counted as they arrive, and the fields of every header are counted again once it is parsed. The
-// package does not parse HTTP itself: it learns from net/http when a header begins and ends.
+// A tiny field takes some 30 times its size in memory. net/http does not count the fields of a response, and refuses a
+// request without naming the limit. So the lines of an HTTP/1 header are counted as they arrive, and the fields of
+// every header are counted again once it is parsed. The package does not parse HTTP itself: it learns from net/http
+// when a header begins and ends.
 //
 // Two things are left to net/http. It reads at most 4 KiB of HTTP/1 trailers, and in HTTP/2 it charges each field 32
 // bytes of the header's size.
