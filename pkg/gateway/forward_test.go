@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -36,11 +37,11 @@ func TestClientsOfEachRevision_CallServersOfEachKind(t *testing.T) {
 	for kind, tt := range map[string]struct {
 		serve  func(*mcp.Server) http.Handler
 		query  string
-		second float64
+		second json.Number
 	}{
-		"stateful": {stateful, "", 2}, "SSE": {overSSE, "?transport=sse", 2}, "newest only": {newestOnly, "", 1},
-		"stateless": {streamable(mcp.StreamableHTTPOptions{Stateless: true}), "", 1},
-		"JSON":      {streamable(mcp.StreamableHTTPOptions{JSONResponse: true}), "", 2},
+		"stateful": {stateful, "", "2"}, "SSE": {overSSE, "?transport=sse", "2"}, "newest only": {newestOnly, "", "1"},
+		"stateless": {streamable(mcp.StreamableHTTPOptions{Stateless: true}), "", "1"},
+		"JSON":      {streamable(mcp.StreamableHTTPOptions{JSONResponse: true}), "", "2"},
 	} {
 		for _, revision := range []string{"2026-07-28", "2025-11-25", "2025-03-26"} {
 			t.Run(kind+" "+revision, func(t *testing.T) {
@@ -55,17 +56,17 @@ func TestClientsOfEachRevision_CallServersOfEachKind(t *testing.T) {
 				require.NoError(t, err)
 				assert.Len(t, tools.Tools, 3)
 
-				count := func(calls float64) []mcp.Content {
+				count := func(calls json.Number) []mcp.Content {
 					result, err := client.CallTool(t.Context(), &mcp.CallToolParams{Name: "count", Meta: mcp.Meta{"trace": "t"}})
 					require.NoError(t, err)
 					assert.Equal(t, map[string]any{"Calls": calls}, result.StructuredContent)
 					assert.Equal(t, "t", result.Meta["trace"])
 					return result.Content[1:]
 				}
-				assert.Empty(t, count(1))
+				assert.Empty(t, count("1"))
 				assert.Empty(t, count(tt.second))
 				w.with(func() { w.exists = false })
-				assert.Equal(t, []mcp.Content{&mcp.TextContent{Text: NewSandbox}}, count(1))
+				assert.Equal(t, []mcp.Content{&mcp.TextContent{Text: NewSandbox}}, count("1"))
 				_, err = client.CallTool(t.Context(), &mcp.CallToolParams{Name: "none"})
 				assert.ErrorContains(t, err, `unknown tool "none"`)
 				_ = client.Close()

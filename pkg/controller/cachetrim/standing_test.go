@@ -1,7 +1,6 @@
 package cachetrim
 
 import (
-	"encoding/json"
 	"fmt"
 	"testing"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -55,7 +55,7 @@ func standingClaim(t testing.TB, i int) standing {
 	return out
 }
 
-// fromJSON decodes as our own group is.
+// fromJSON decodes as our own group is. The decoder of encoding/json would share equal strings by itself.
 func fromJSON(t testing.TB, in, out any) {
 	t.Helper()
 	text, err := json.Marshal(in)

@@ -77,7 +77,10 @@ class GeventAfterTheImport(Gevent):
 
 
 class Eventlet(Gevent):
+    """On Python 3.15, monkey_patch() logs a lock that it cannot replace, even if nothing else is imported."""
+
     prelude = (
-        "import warnings; warnings.filterwarnings('ignore', '(?s).*Eventlet is deprecated');"
-        "from eventlet import monkey_patch, spawn, Timeout; monkey_patch()"
+        "import logging, warnings; warnings.filterwarnings('ignore', '(?s).*Eventlet is deprecated');"
+        "from eventlet import monkey_patch, spawn, Timeout;"
+        "logging.disable(); monkey_patch(); logging.disable(logging.NOTSET)"
     )
