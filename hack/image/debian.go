@@ -54,10 +54,12 @@ func DebianFiles(ctx context.Context, programs ...Program) (map[string]string, e
 }
 
 // programFiles installs the package $1 if its program $2 is missing, and lists the files in $2 and the following, with their libraries.
+// It prefers Debian's libraries to others that this machine is set up to use, because an image's loader looks for no others.
 const programFiles = `test -e "$2" || { apt-get update; DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends "$1"; } >&2 || exit
 shift
 files=$(find -L $@ -type f ! -name '* *' ! -name '*.a' ! -name '*.pyc' ! -name '*.jsa' ! -name src.zip ! -name '*awt*')
 echo "$files"
+export LD_LIBRARY_PATH=$(echo /lib/*-linux-gnu* | tr ' ' :)
 ldd $(find -L $files -perm /111 -o -name '*.so') | grep -o '/[^ ]* (0x' | cut -d' ' -f1`
 
 // WriteBrowser writes the image sandbox-browser of the repository at root. It returns how many bytes its files have.
