@@ -86,7 +86,7 @@ func TestTraces_OfAnAcquireThatAnAdministratorHasTraced_ReachFromTheRequestUntil
 	}
 	for step, above := range map[string]string{
 		spans.Apply + " Pod": spans.ReconcileSandbox, spans.WriteStatus: spans.ReconcileSandbox,
-		"HTTP POST": spans.Apply + " Pod", // to the host's API
+		"POST": spans.Apply + " Pod", // to the host's API
 	} {
 		assert.True(t, slices.ContainsFunc(trace, func(s otlptest.Span) bool { return s.Name == step && byID[s.Parent].Name == above }), "%s, below %s", step, above)
 	}
