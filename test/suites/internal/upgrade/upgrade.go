@@ -36,7 +36,9 @@ func InstallsEarlier(t *testing.T, commit string) actor.Person {
 	require.NoError(t, p.LoadBusyboxImage(t.Context()))
 	// Without this link, format 3's make browser-image writes its program where it does not look for it.
 	p.Does("ln -s ../../bin earlier/cmd/sandbox-browser/bin")
-	p.Does(`make -C earlier release browser-image VERSION=v0.0.1 PLATFORMS=linux/$ARCH DIST="$PWD/v0.0.1"
+	// Earlier releases put this machine's libraries into the browser's image, which only finds Debian's.
+	p.Does(`LD_LIBRARY_PATH=/lib/$(uname -m)-linux-gnu \
+			make -C earlier release browser-image VERSION=v0.0.1 PLATFORMS=linux/$ARCH DIST="$PWD/v0.0.1"
 		go -C "$ROOT" run ./hack/cluster load "$PWD"/v0.0.1/images/*.tar "$PWD/earlier/bin/sandbox-browser.tar"
 		tar -xzf v0.0.1/kubectl-sandbox_linux_$ARCH.tar.gz`)
 	p.Releases("v0.0.2")
