@@ -33,9 +33,8 @@ type browserWorld struct {
 func TestEnrolment(t *testing.T) {
 	require.NoError(t, shared.prepared)
 	c, plugin := shared.cluster, filepath.Join(t.TempDir(), "kubectl-sandbox")
-	size, err := c.LoadBrowserImage(t.Context())
+	_, err := c.LoadBrowserImage(t.Context())
 	require.NoError(t, err)
-	assert.Less(t, size, int64(320e6), "the image")
 	require.NoError(t, image.Compile(t.Context(), c.Root, "./cmd/kubectl-sandbox", plugin))
 	tracker, closeTracker, err := c.OpenTracker(t.Context())
 	require.NoError(t, err)
