@@ -4,6 +4,7 @@ import asyncio
 import stat
 import uuid
 
+import harbor
 import pytest
 from harbor.models.task.config import EnvironmentConfig
 from harbor.models.trial.paths import TrialPaths
@@ -51,6 +52,18 @@ def test_the_sandbox_has_the_image_and_size_of_the_task(environment):
 
 def test_the_entrypoint_runs_with_the_variables_of_the_task(sh):
     assert sh("until [ -s /tmp/entered ]; do sleep 0.1; done; cat /tmp/entered") == "task sh -c sleep infinity"
+
+
+@pytest.mark.parametrize(("version", "expected"), [("0.30.0", "task"), ("0.31.0", "host"), ("1.0.0rc1", "host")])
+def test_a_compose_file_gets_the_value_that_this_harbor_prefers(monkeypatch, tmp_path, version, expected):
+    monkeypatch.setattr(harbor, "__version__", version)
+    monkeypatch.setenv("BOTH", "host")
+    (tmp_path / "docker-compose.yaml").write_text("services: {main: {environment: [SEEN=$BOTH $OWN]}}")
+    config = EnvironmentConfig(docker_image=IMAGE, env={"BOTH": "task", "OWN": "own"})
+
+    environment = OmniaEnvironment(tmp_path, "filled", "filled__env", TrialPaths(tmp_path / "trial"), config)
+
+    assert dict(environment._containers["main"].env) == {"SEEN": f"{expected} own", "BOTH": "task", "OWN": "own"}
 
 
 def test_a_command_gives_both_streams_in_order_and_its_exit_code(wait, environment):

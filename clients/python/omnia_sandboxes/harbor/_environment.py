@@ -12,6 +12,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, TypeVar
 
+import harbor
 from harbor.environments.base import BaseEnvironment, ExecResult, SandboxBuildFailedError
 from harbor.environments.capabilities import EnvironmentCapabilities, EnvironmentResourceCapabilities
 from harbor.environments.options import EnvironmentOptions
@@ -156,7 +157,8 @@ class OmniaEnvironment(BaseEnvironment):
         """As in Docker, the compose file overrides the task's size, and the task overrides that file's variables."""
         cpus, memory = self._effective_cpus, self._effective_memory_mb
         env = self._startup_env()
-        variables = {**os.environ, **env, "CPUS": str(cpus or ""), "MEMORY": f"{memory}M" if memory else ""}
+        variables = _compose_variables(env)
+        variables.update(CPUS=str(cpus or ""), MEMORY=f"{memory}M" if memory else "")
         try:
             asked = _task.container_of(
                 self.environment_dir.resolve(),
@@ -408,6 +410,12 @@ class OmniaEnvironment(BaseEnvironment):
     async def _download(self, source: str, target: Path | str, service: str) -> None:
         if skipped := await self._repeat(lambda sandbox: sandbox.files.download(source, target, user=ROOT), service):
             self.logger.warning("Did not download %d entries of %s, such as %r", len(skipped), source, skipped[0])
+
+
+def _compose_variables(of_task: dict[str, str]) -> dict[str, str]:
+    """Returns the values for ${NAME} in a compose file. Since Harbor 0.31, the host's override the task's in Docker."""
+    release = tuple(map(int, harbor.__version__.split(".")[:2]))
+    return {**of_task, **os.environ} if release >= (0, 31) else {**os.environ, **of_task}
 
 
 def _hosts_of(policy: NetworkPolicy) -> Words:
