@@ -69,7 +69,7 @@ func (c *Cluster) InstallDataPython(ctx context.Context) (string, error) {
 
 // InstallNewestPython installs the newest Python, without libraries, and returns its folder.
 func (c *Cluster) InstallNewestPython(ctx context.Context) (string, error) {
-	return c.condaEnvironment(ctx, forImage, "python=3.14", "pip")
+	return c.condaEnvironment(ctx, forImage, "python=3.15", "pip")
 }
 
 // InstallSeaweedFS installs a real S3 server, and returns the path of its program.

@@ -14,7 +14,7 @@ done
 
 # What smolagents installs in a sandbox, for the Python of the harness's NewestPythonImage.
 if [[ ! -d bin/python-e2b-wheels ]]; then
-	bin/python-e2b-newest/bin/pip download --quiet --disable-pip-version-check --only-binary=:all: --python-version=3.14 \
+	bin/python-e2b-newest/bin/pip download --quiet --disable-pip-version-check --only-binary=:all: --python-version=3.15 \
 		--dest bin/python-e2b-wheels.partial numpy==2.5.5 pillow==13.0.0
 	mv bin/python-e2b-wheels.partial bin/python-e2b-wheels
 fi
