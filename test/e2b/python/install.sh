@@ -13,8 +13,10 @@ for requirements in test/e2b/python/requirements/*.txt; do
 done
 
 # What smolagents installs in a sandbox, for the Python of the harness's NewestPythonImage.
-if [[ ! -d bin/python-e2b-wheels ]]; then
-	bin/python-e2b-newest/bin/pip download --quiet --disable-pip-version-check --only-binary=:all: --python-version=3.15 \
-		--dest bin/python-e2b-wheels.partial numpy==2.5.5 pillow==13.0.0
-	mv bin/python-e2b-wheels.partial bin/python-e2b-wheels
+wheels=(--python-version=3.15 numpy==2.5.5 pillow==13.0.0)
+if [[ $(cat bin/python-e2b-wheels.installed 2>/dev/null) != "${wheels[*]}" ]]; then
+	rm -rf bin/python-e2b-wheels{,.installed}
+	bin/python-e2b-newest/bin/pip download --quiet --disable-pip-version-check --only-binary=:all: \
+		--dest bin/python-e2b-wheels "${wheels[@]}"
+	echo "${wheels[*]}" >bin/python-e2b-wheels.installed
 fi
