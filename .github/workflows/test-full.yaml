@@ -73,5 +73,6 @@ jobs:
           - test-upgrade-format-3
           - test-upgrade-format-4
           - test-upgrade-format-5
+          - test-upgrade-format-6
           - test-webapps
           - verify-slow

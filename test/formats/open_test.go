@@ -75,6 +75,7 @@ func TestFixtures_HaveAnObjectOfEveryKindThatTheirFormatStored(t *testing.T) {
 	format4 := slices.Concat(format3, []string{"sandboxbuilds", "sandboxprojects", "sandboxsnapshots"})
 	kinds := map[string][]string{
 		"format-1": format1, "format-2": format2, "format-3": format3, "format-4": format4, "format-5": format4,
+		"format-6": format4,
 	}
 	for _, f := range fixtures(t) {
 		assert.ElementsMatch(t, kinds[f.name], f.resources(), f.name)

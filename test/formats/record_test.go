@@ -31,7 +31,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
-var recordAs = flag.String("record", "", "have this tree's server write a new fixture of this name, such as format-6")
+var recordAs = flag.String("record", "", "have this tree's server write a new fixture of this name, such as format-7")
 
 // endedProject is the project of a claim that has ended.
 const endedProject = "projects/ended"
@@ -59,6 +59,10 @@ func TestRecord(t *testing.T) {
 	w.createReusedPod()
 	w.createGroup()
 	w.createListOfHosts()
+	w.createDataVolume()
+	w.createGPU()
+	w.createPlainTCP()
+	w.createHome()
 	w.signIn()
 	w.runAgentSession()
 
@@ -102,9 +106,13 @@ func (w *world) createSandboxes() {
 		SandboxOf(reused, v1alpha1.SandboxClassKind, reused).
 		SandboxOf(grouped, v1alpha1.SandboxClassKind, grouped).MaxInstances(2).
 		SandboxOf(listed, v1alpha1.SandboxClassKind, listed).Binds(listed).
+		SandboxOf(withVolume, v1alpha1.SandboxClassKind, withVolume).
+		SandboxOf(withGPU, v1alpha1.SandboxClassKind, withGPU).
+		SandboxOf(withTCP, v1alpha1.SandboxClassKind, withTCP).Binds(withTCP, "internet").
+		SandboxOf(withHome, v1alpha1.SandboxClassKind, withHome).TargetPath(chosenProjects).
 		SandboxOf("browser", v1alpha1.SandboxClassKind, "browser").Binds("site")
 	runtime := framework.MakeRuntime(runtimeName, namespace).ToolRegistry("tools").
-		IdleTimeout(time.Hour).ReleaseGrace(time.Hour).MaxConcurrent(20)
+		IdleTimeout(time.Hour).ReleaseGrace(time.Hour).MaxConcurrent(30)
 	w.Create(t, framework.MakeClass(namespace).OnRealNodes().Workspace().Cluster(), browsers[0], browsers[1],
 		tools.In(namespace), framework.MakeClass("warm").OnFakeNodes().In(namespace), registry.Obj(), runtime.Obj(),
 		framework.MakePool(namespace, runtimeName, "warm", 1))

@@ -63,6 +63,10 @@ func (w *world) restoreSurroundings(f *fixture) *strings.Replacer {
 	if len(f.Volume) > 0 {
 		writeVolume(w.t, w.volume().Root, f.Volume)
 	}
+	if _, found := f.etcd["sandboxclasses/"+f.name+"/"+withVolume]; found {
+		w.offerDataVolume()
+		w.offerGPUs()
+	}
 	if snapshots := stored[v1alpha1.SandboxSnapshot](w.t, f, "sandboxsnapshots"); len(snapshots) > 0 {
 		archives := os.DirFS(filepath.Join("testdata", f.name, "archives"))
 		require.NoError(w.t, os.CopyFS(filepath.Join(w.archives, f.name), archives))

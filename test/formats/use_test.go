@@ -60,6 +60,20 @@ var uses = map[string]map[string]func(restored){
 		"the members of a group find each other's new pods":      restored.usesGroup,
 		"a replaced list of hosts is still in force":             restored.keepsListOfHosts,
 	},
+	"format-6": {
+		"claims, files, versions and sessions are usable":        restored.usesWorkspacesAndSessions,
+		"the key and its token work, and variables arrive":       restored.usesKeyAndVariables,
+		"a suspended claim resumes with its files and variables": restored.resumesSuspendedClaim,
+		"a snapshot, a staged template and a disk are restored":  restored.restoresArchives,
+		"a pending proposal is approved by its recorded digest":  restored.approvesProposal,
+		"the claim of a reused pod gets a new pod":               restored.usesReusedPod,
+		"the members of a group find each other's new pods":      restored.usesGroup,
+		"a replaced list of hosts is still in force":             restored.keepsListOfHosts,
+		"a data volume keeps its chosen path and access":         restored.mountsDataVolume,
+		"a new pod has the claim's GPU":                          restored.keepsGPU,
+		"a host with plain TCP has its Service":                  restored.keepsPlainTCP,
+		"a new claim finds its project's home":                   restored.findsHome,
+	},
 }
 
 // All fixtures share one server, because its start takes longer than their use.
