@@ -12,7 +12,7 @@ import (
 func TestKeyCreate_PrintsTheDomainOfAWildcardIngress(t *testing.T) {
 	t.Setenv("OMNIA_SANDBOX_GATEWAY", "")
 	for hosts, want := range map[string]string{
-		"a.example.com":               `API_URL=https://a.example.com\n.*\n.*KEY=\w+\n$`,
+		"a.example.com":               `API_URL=https://a.example.com\n.*\n.*KEY=\w+\nexport E2B_DOMAIN=localhost\n$`,
 		"a.example.com *.example.net": `API_URL=https://a.example.com\n.*\n.*\nexport E2B_DOMAIN=example.net\n$`,
 		"*.example.net":               `API_URL=https://api.example.net\n.*\n.*\nexport E2B_DOMAIN=example.net\n$`,
 	} {

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -105,10 +106,7 @@ func (o *keyCreateOptions) run(cmd *cobra.Command, args []string) error {
 	if o.gateway == "" {
 		o.gateway, o.domain = o.findGateway(ctx)
 	}
-	printE2BVariables(o.Out, strings.TrimSuffix(o.gateway, "/"), text)
-	if o.domain.Enabled() {
-		fmt.Fprintf(o.Out, "export E2B_DOMAIN=%s\n", o.domain.Host)
-	}
+	printE2BVariables(o.Out, strings.TrimSuffix(o.gateway, "/"), text, o.domain)
 	return nil
 }
 
@@ -135,6 +133,8 @@ func (o *keyCreateOptions) findGateway(ctx context.Context) (url string, domain 
 	return url, domain
 }
 
-func printE2BVariables(out io.Writer, url, key string) {
+// printE2BVariables always prints a domain, because the SDKs otherwise send some calls to E2B's own service.
+func printE2BVariables(out io.Writer, url, key string, domain preview.Domain) {
 	fmt.Fprintf(out, "export E2B_API_URL=%s\nexport E2B_SANDBOX_URL=%[1]s\nexport E2B_API_KEY=%s\n", url, key)
+	fmt.Fprintf(out, "export E2B_DOMAIN=%s\n", cmp.Or(domain.Host, "localhost"))
 }

@@ -40,7 +40,7 @@ func (o *mcpOptions) servePerson(ctx context.Context, config gateway.Config) err
 		return serveGateway(ctx, config, listener, token)
 	}
 	key := callertoken.Key{Namespace: o.cluster.Namespace, Name: "local", Runtime: runtime}.New()
-	printE2BVariables(o.Out, url, key)
+	printE2BVariables(o.Out, url, key, preview.Domain{})
 	return serveGateway(ctx, config, listener, token, key)
 }
 
