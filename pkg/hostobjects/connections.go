@@ -69,6 +69,7 @@ func Connect(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
 	if network.OnlyReport {
 		alsoPrepare(&pod.Spec, image, nil, "--only-report")
 	}
+	hideGPUs(&pod.Spec, &s.Spec.Class)
 }
 
 // leadToProxy gives a pod the variables of its Connections. Without a transparent network, the variables and

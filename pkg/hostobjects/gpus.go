@@ -1,29 +1,56 @@
 package hostobjects
 
 import (
+	"slices"
+	"strings"
+
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
-// noGPUs overrides the value "all", which CUDA's images have.
-var noGPUs = corev1.EnvVar{Name: v1alpha1.VisibleGPUs, Value: "void"}
-
-// confineGPUs gives GPUs only to the main container of a sandbox that has asked for them. That container must not have
-// the variable, because the kubelet would prefer it to the device plugin's value.
-func confineGPUs(pod *corev1.PodSpec, class *v1alpha1.SandboxClassSpec) {
+// scheduleWithGPUs gives the GPUs that a sandbox has asked for to its main container alone.
+func scheduleWithGPUs(pod *corev1.PodSpec, class *v1alpha1.SandboxClassSpec) {
 	name := class.GPUs.Resource
-	for i := range pod.InitContainers {
-		c := &pod.InitContainers[i]
+	for _, c := range pod.InitContainers {
 		delete(c.Resources.Limits, name)
 		delete(c.Resources.Requests, name)
-		c.Env = append(c.Env, noGPUs)
 	}
-	if class.GPUCount() == 0 {
-		pod.Containers[0].Env = append(pod.Containers[0].Env, noGPUs)
-		return
+	if class.GPUCount() > 0 {
+		pod.Tolerations = append(pod.Tolerations, corev1.Toleration{
+			Key: string(name), Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoSchedule,
+		})
 	}
-	pod.Tolerations = append(pod.Tolerations, corev1.Toleration{
-		Key: string(name), Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoSchedule,
-	})
+}
+
+// hideGPUs overrides the variable by which CUDA's images ask for all GPUs of their node. A container with GPUs must
+// not have the variable, because the kubelet would prefer it to the device plugin's value. Only the class may choose
+// another value, so call this after any change to the containers or their variables.
+func hideGPUs(pod *corev1.PodSpec, class *v1alpha1.SandboxClassSpec) {
+	isVisibleGPUs := func(variable corev1.EnvVar) bool { return variable.Name == v1alpha1.VisibleGPUs }
+	hide := func(c *corev1.Container) {
+		c.Env = slices.DeleteFunc(c.Env, isVisibleGPUs)
+		if !hasGPUs(c, class) {
+			c.Env = append(c.Env, corev1.EnvVar{Name: v1alpha1.VisibleGPUs, Value: "void"})
+		}
+	}
+	for i := range pod.InitContainers {
+		hide(&pod.InitContainers[i])
+	}
+	if !slices.ContainsFunc(environment(class.Env), isVisibleGPUs) {
+		hide(&pod.Containers[0])
+	}
+}
+
+// hasGPUs also recognizes a resource that the class lists itself, such as nvidia.com/mig-1g.5gb or
+// volcano.sh/vgpu-number.
+func hasGPUs(c *corev1.Container, class *v1alpha1.SandboxClassSpec) bool {
+	for name, count := range c.Resources.Limits {
+		onRequest := class.GPUs != nil && name == class.GPUs.Resource
+		byName := strings.HasPrefix(string(name), "nvidia.com/") || strings.Contains(string(name), "gpu")
+		if (onRequest || byName) && !count.IsZero() {
+			return true
+		}
+	}
+	return false
 }

@@ -91,8 +91,9 @@ func Pod(s *v1alpha1.Sandbox, name string) *corev1.Pod {
 		mountDataVolumes(pod, s)
 	}
 	if s.Spec.Class.GPUs != nil {
-		confineGPUs(&pod.Spec, &s.Spec.Class)
+		scheduleWithGPUs(&pod.Spec, &s.Spec.Class)
 	}
+	hideGPUs(&pod.Spec, &s.Spec.Class)
 	pod.Annotations = map[string]string{SafeToEvict: "true"}
 	if s.Spec.ClaimRef != nil {
 		Protect(pod)

@@ -66,9 +66,14 @@ func commandEnvironment(workdir string) process.Environment {
 	return who.complete(containerEnvironment())
 }
 
+const visibleGPUsVariable = "NVIDIA_VISIBLE_DEVICES"
+
 // containerEnvironment is the part of the environment that is the same for all users.
 func containerEnvironment() process.Environment {
 	env := process.Environment(os.Environ())
+	if env.Get(visibleGPUsVariable) == "void" { // it is for the container runtime, and no template should record it
+		env.Unset(visibleGPUsVariable)
+	}
 	limitWorkers(&env, cpuLimit(cgroup.Open(os.DirFS("/")), env), runtime.NumCPU())
 	configureWget(&env)
 	return env

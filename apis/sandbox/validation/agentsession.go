@@ -99,6 +99,7 @@ func validateInput(input *sandbox.SessionInput, at *field.Path) field.ErrorList 
 		errs = append(errs, field.Forbidden(at.Child("env").Index(i).Child("name"),
 			"only the Agent may name the source of a pod's attestation evidence: set it there"))
 	}
+	errs = append(errs, forbidVisibleGPUs(input.Env, at.Child("env"))...)
 	if len(encoded(input.Env)) > v1alpha1.MaxTaskBytes {
 		errs = append(errs, field.TooLong(at.Child("env"), "", v1alpha1.MaxTaskBytes))
 	}

@@ -90,7 +90,7 @@ func validateEnvOfConnection(env []sandbox.EnvVar, at *field.Path) field.ErrorLi
 				e.Name+" makes the sandbox trust its egress proxy: drop it, and use caBundle"))
 		}
 	}
-	return append(errs, validateEnv(env, at)...)
+	return slices.Concat(errs, forbidVisibleGPUs(env, at), validateEnv(env, at))
 }
 
 func validateTransparent(spec *sandbox.ConnectionSpec, at *field.Path) field.ErrorList {

@@ -32,6 +32,16 @@ func validateClassGPUs(spec *sandbox.SandboxClassSpec, at *field.Path) (errs fie
 	return errs
 }
 
+// forbidVisibleGPUs is for variables that come from somebody else than the author of the class.
+func forbidVisibleGPUs(env []sandbox.EnvVar, at *field.Path) field.ErrorList {
+	i := slices.IndexFunc(env, func(e sandbox.EnvVar) bool { return e.Name == v1alpha1.VisibleGPUs })
+	if i < 0 {
+		return nil
+	}
+	return field.ErrorList{field.Forbidden(at.Index(i).Child("name"),
+		v1alpha1.VisibleGPUs+" would give the pod its node's GPUs: drop it, and ask for GPUs in the class or the Agent")}
+}
+
 // ValidateGPUResource checks that a name is that of an extended resource.
 func ValidateGPUResource(name corev1.ResourceName, at *field.Path) field.ErrorList {
 	hasDomain := strings.Contains(string(name), "/") && !strings.Contains(string(name), "kubernetes.io/")
