@@ -9,9 +9,11 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
 	"strings"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/nameserver"
+	"github.com/altairalabs/omnia-sandboxes/internal/podroutes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
@@ -49,12 +51,27 @@ func (n *network) probe() task.Answer {
 		}
 		return task.Answer{Finding: canary.Resolved}
 	}
-	return task.Answer{Finding: string(canary.Probe(canary.At(n.canary), canary.At(n.control)))}
+	found := canary.Probe(canary.At(n.canary), canary.At(n.control)) // first, because a gap may be short
+	if errors.Is(checkRoutes(), podroutes.ErrUnfiltered) {
+		found = canary.Bypassed
+	}
+	return task.Answer{Finding: string(found)}
 }
+
+// checkRoutes finds the ways out that no canary can show, because a canary has an address of the cluster's own family.
+func checkRoutes() error { return podroutes.Check(os.Getenv(podroutes.Variable)) }
 
 // prepare waits until the pod's NetworkPolicy is enforced and its proxy answers, and writes the certificates that it is to trust.
 func (n *network) prepare() task.Answer {
-	return n.finish(n.await())
+	err := checkRoutes()
+	if err != nil && !n.onlyReport {
+		return task.Answer{Reason: task.ReasonEgressNotIsolated, Finding: string(canary.Bypassed), Message: err.Error()}
+	}
+	answer := n.finish(n.await())
+	if err != nil {
+		answer.Finding = string(canary.NotEnforced)
+	}
+	return answer
 }
 
 func (n *network) await() (trusted []*x509.Certificate, err error) {

@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/nameserver"
+	"github.com/altairalabs/omnia-sandboxes/internal/podroutes"
 	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
 	"github.com/altairalabs/omnia-sandboxes/internal/volumecheck"
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
@@ -79,6 +80,11 @@ func serveCommand(flags *flag.FlagSet) func() error {
 			o.TrustFolder = wait.bundle
 			wait.canary = o.Canary
 			o.Connect = wait.connect
+		}
+		if o.Canary != "" {
+			if err := checkRoutes(); err != nil {
+				exit(podroutes.ExitCode, "sandbox-tools: "+err.Error())
+			}
 		}
 		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 		defer stop()

@@ -37,6 +37,8 @@ const (
 	Immediate   Enforcement = "Immediate"
 	Late        Enforcement = "Late"
 	NotEnforced Enforcement = "NotEnforced"
+	// Bypassed means that pods have a route which their policy does not cover.
+	Bypassed Enforcement = "Bypassed"
 )
 
 // Serve is a canary until the listener is closed.

@@ -93,6 +93,9 @@ func (t *trial) diagnose(ctx context.Context, claim *v1alpha1.SandboxAcquireStat
 		return t.blame(checkImages, pull), true, nil
 	case refused && waited >= patience:
 		return t.blame(checkAdmission, refusal(claim.Message)), true, nil
+	case strings.HasSuffix(claim.Message, lifecycle.BypassRemedy):
+		cause := strings.TrimSuffix(claim.Message, ": "+lifecycle.BypassRemedy)
+		return t.blame(checkIsolation, failed(cause, "To isolate sandboxes, "+lifecycle.BypassRemedy+".")), true, nil
 	case claim.Reason == v1alpha1.ReasonEgressNotIsolated:
 		return t.blame(checkIsolation, failed(claim.Message, isolationRemedy)), true, nil
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/podroutes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
@@ -69,6 +70,9 @@ func Connect(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
 	if network.OnlyReport {
 		alsoPrepare(&pod.Spec, image, nil, "--only-report")
 	}
+	// Whichever of these waits for the policy also checks the pod's routes.
+	pod.Spec.InitContainers[0].Env = withPodAddresses(pod.Spec.InitContainers[0].Env)
+	pod.Spec.Containers[0].Env = withPodAddresses(pod.Spec.Containers[0].Env)
 	hideGPUs(&pod.Spec, &s.Spec.Class)
 }
 
@@ -80,7 +84,11 @@ func leadToProxy(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
 	variables := slices.Concat(variablesOf(class), s.Spec.Egress.Env, proxyVariables(s, hostname, network))
 	env := environment(variables)
 	if !s.Spec.Class.HasTransparentNetwork() {
-		env = withOwnAddress(env)
+		for i := range env {
+			if strings.EqualFold(env[i].Name, "NO_PROXY") {
+				env[i].Value += ",$(" + podroutes.Variable + ")"
+			}
+		}
 		hosts := slices.DeleteFunc(patterns.Exact(connections.Hosts(s.Spec.Egress)), memberHosts(s).Has)
 		if len(hosts) > 0 { // for programs that know no proxy
 			pod.Spec.HostAliases = []corev1.HostAlias{{IP: network.ProxyIP, Hostnames: hosts}}
@@ -90,9 +98,6 @@ func leadToProxy(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
 }
 
 func inTools(file string) string { return v1alpha1.ToolsPath + "/" + file }
-
-// podIPVariable holds the pod's addresses, separated by commas.
-const podIPVariable = "SANDBOX_POD_IPS"
 
 // moreBundleVariables are for cargo, Deno and gRPC, which do not read SSL_CERT_FILE. A Connection may set these itself.
 var moreBundleVariables = []string{"CARGO_HTTP_CAINFO", "DENO_CERT", "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH"}
@@ -110,18 +115,12 @@ func ReservedVariables(spec *v1alpha1.SandboxSpec) []string {
 	return names
 }
 
-// withOwnAddress adds the pod's addresses to NO_PROXY. They are not known before the pod starts, so the kubelet fills them in.
-func withOwnAddress(env []corev1.EnvVar) []corev1.EnvVar {
-	out := []corev1.EnvVar{{Name: podIPVariable, ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: "status.podIPs"}}}}
-	for _, variable := range env {
-		if strings.EqualFold(variable.Name, "NO_PROXY") {
-			variable.Value += ",$(" + podIPVariable + ")"
-		}
-		if variable.Name != podIPVariable {
-			out = append(out, variable)
-		}
-	}
-	return out
+// withPodAddresses begins the variables with the pod's addresses, so that the others can refer to them. They are not
+// known before the pod starts, so the kubelet fills them in.
+func withPodAddresses(env []corev1.EnvVar) []corev1.EnvVar {
+	env = slices.DeleteFunc(env, func(variable corev1.EnvVar) bool { return variable.Name == podroutes.Variable })
+	source := &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: "status.podIPs"}}
+	return slices.Insert(env, 0, corev1.EnvVar{Name: podroutes.Variable, ValueFrom: source})
 }
 
 func proxyVariables(s *v1alpha1.Sandbox, hostname string, network Network) []v1alpha1.EnvVar {

@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/podroutes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
 )
@@ -78,6 +79,7 @@ func TestConnections_WithAnImageVolume_TheToolServerWaitsInPlaceOfPrepare(t *tes
 	for code, reason := range map[int32]string{
 		canary.ExitNotIsolated: v1alpha1.ReasonEgressNotIsolated,
 		canary.ExitNoProxy:     v1alpha1.ReasonWaitingForEgressProxy,
+		podroutes.ExitCode:     v1alpha1.ReasonEgressNotIsolated,
 		1:                      "",
 	} {
 		exit := corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: code}}

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/podroutes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
@@ -79,6 +80,10 @@ func observeExit(out *lifecycle.PodObserved, container string, exit *corev1.Cont
 		return
 	case container == v1alpha1.SandboxContainer && exit.ExitCode == canary.ExitNotIsolated && gated:
 		out.PrepareReason, out.PrepareFailure = task.ReasonEgressNotIsolated, fmt.Sprintf("after %s, %v", canary.Timeout, canary.ErrReached)
+	case container == v1alpha1.SandboxContainer && exit.ExitCode == podroutes.ExitCode && gated:
+		out.PrepareReason = task.ReasonEgressNotIsolated
+		out.PrepareFailure = fmt.Sprintf("%v (kubectl logs %s names the address)", podroutes.ErrUnfiltered, out.Name)
+		out.PolicyBypassed = true
 	case container == v1alpha1.SandboxContainer && exit.ExitCode == canary.ExitNoProxy && gated:
 		out.PrepareReason = task.ReasonWaitingForEgressProxy
 		out.PrepareFailure = fmt.Sprintf("after %s, pod %s has no usable answer from the egress proxy: "+
@@ -89,6 +94,7 @@ func observeExit(out *lifecycle.PodObserved, container string, exit *corev1.Cont
 		var said task.Answer
 		_ = json.Unmarshal([]byte(exit.Message), &said) // if it was killed, it said nothing, and is started again
 		which, out.PrepareReason, out.PrepareFailure = "init container", said.Reason, said.Message
+		out.PolicyBypassed = said.Finding == string(canary.Bypassed)
 	}
 	if container == v1alpha1.SandboxContainer {
 		out.ExitCode = exit.ExitCode

@@ -45,6 +45,7 @@ func (p Probe) Own() {
 func PolicyProbe(namespace, image string, server PodEndpoint) Probe {
 	out := newProbe(namespace, ProbeName, image,
 		canary.CommandProbe, "--canary="+hostPort(server.IP, ServerCanaryPort), "--control="+hostPort(server.IP, PodEndpointPort))
+	out.Pod.Spec.Containers[0].Env = withPodAddresses(nil)
 	out.Policy.Spec.Egress = []networkingv1.NetworkPolicyEgressRule{server.rule()}
 	return out
 }

@@ -119,6 +119,7 @@ type PodObserved struct {
 	StartError                    string // the container runtime's message, if that container could not be started
 	PrepareReason, PrepareFailure string // what the init container said when it failed
 	Unisolated                    bool   // the init container has let it start although its NetworkPolicy was not enforced
+	PolicyBypassed                bool   // it is held back, because it has a route that its NetworkPolicy does not cover
 }
 
 // Assessment is what a Sandbox's status should say.
@@ -197,6 +198,9 @@ func assessObjects(seen Observed) Assessment {
 			Message: "the sandbox's pod is ready, and can be reached at its addresses"}
 	case terminalWaiting[pod.WaitingReason] != "":
 		return sandboxFailed(terminalWaiting[pod.WaitingReason], fmt.Sprintf("pod %s: %s", pod.Name, kubeletMessage(pod)))
+	case pod.PolicyBypassed:
+		return sandboxPending(pod.PrepareReason,
+			fmt.Sprintf("pod %s is held back: %s: %s", pod.Name, pod.PrepareFailure, BypassRemedy))
 	case pod.PrepareReason == task.ReasonEgressNotIsolated:
 		return sandboxPending(pod.PrepareReason, notIsolated(fmt.Sprintf("pod %s is held back: %s", pod.Name, pod.PrepareFailure), seen.Widenings))
 	case pod.PrepareFailure != "":

@@ -21,6 +21,10 @@ const (
 	AwaitNever  AwaitMode = "Never"
 )
 
+// BypassRemedy is for pods with a route that their NetworkPolicy does not cover.
+const BypassRemedy = "have the network plugin leave that route out of new pods " +
+	"(with Amazon's VPC CNI, set ENABLE_V4_EGRESS and ENABLE_V6_EGRESS to false)"
+
 // Awaits says whether new sandboxes wait. With Auto they do unless the cluster is known to need no wait.
 func (m AwaitMode) Awaits(found canary.Enforcement) bool {
 	return m == AwaitAlways || m == AwaitAuto && found != canary.Immediate
@@ -39,6 +43,9 @@ func (m AwaitMode) Describe(found canary.Enforcement) string {
 		return "This cluster enforces a NetworkPolicy only some time after a pod has started, so every sandbox waits for that."
 	case found == canary.NotEnforced:
 		return "This cluster does not enforce NetworkPolicy, so it cannot isolate sandboxes: install a network plugin that does."
+	case found == canary.Bypassed:
+		return "Pods in this cluster have a route that NetworkPolicies do not filter, so sandboxes do not start: " +
+			BypassRemedy + "."
 	}
 	return "It is not known yet when this cluster enforces a NetworkPolicy, so every sandbox waits for that."
 }

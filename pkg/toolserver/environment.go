@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/podroutes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/cgroup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
@@ -71,6 +72,7 @@ const visibleGPUsVariable = "NVIDIA_VISIBLE_DEVICES"
 // containerEnvironment is the part of the environment that is the same for all users.
 func containerEnvironment() process.Environment {
 	env := process.Environment(os.Environ())
+	env.Unset(podroutes.Variable)
 	if env.Get(visibleGPUsVariable) == "void" { // it is for the container runtime, and no template should record it
 		env.Unset(visibleGPUsVariable)
 	}

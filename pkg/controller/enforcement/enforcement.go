@@ -17,6 +17,7 @@ import (
 	"k8s.io/klog/v2"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/podroutes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/probes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
@@ -33,7 +34,7 @@ const (
 
 var (
 	finding = metrics.NewDesc("sandbox_omnia_network_policy_enforcement",
-		"1 for when the cluster was found to enforce the NetworkPolicy of a new pod: Immediate, Late, NotEnforced or Unknown.", []string{"finding"}, nil, metrics.ALPHA, "")
+		"1 for when the cluster was found to enforce the NetworkPolicy of a new pod: Immediate, Late, NotEnforced, Bypassed or Unknown.", []string{"finding"}, nil, metrics.ALPHA, "")
 	gauges = setup.NewGauges(finding)
 )
 
@@ -86,8 +87,11 @@ func (p *Prober) refresh(ctx context.Context) error {
 	}
 	p.found.Store(found)
 	klog.FromContext(ctx).Info("Found out when the cluster enforces NetworkPolicy", "finding", found, "meaning", p.Network.Await.Describe(found))
-	if found == canary.NotEnforced {
+	switch found {
+	case canary.NotEnforced:
 		err = fmt.Errorf("pod %s: %w", hostobjects.ProbeName, canary.ErrReached)
+	case canary.Bypassed:
+		err = fmt.Errorf("pod %s: %w", hostobjects.ProbeName, podroutes.ErrUnfiltered)
 	}
 	return errors.Join(err, p.publish(ctx))
 }
