@@ -59,7 +59,7 @@ func (o *EgressOptions) addFlags(fs *pflag.FlagSet) {
 	fs.Func("egress-allowed-tcp-cidr", "Private address range, as a `CIDR`, that Connections may reach with plain "+
 		"TCP, to which --egress-allowed-cidr does not apply. Repeat the flag for each range.",
 		rules.AppendRange(&o.Ranges.AllowedTCP))
-	fs.Func("egress-denied-cidr", "Public addresses, as a `CIDR`, that no Connection may reach, such as the cluster's own. Repeat the flag for each range.", rules.AppendRange(&o.Ranges.Denied))
+	fs.Func("egress-denied-cidr", "Public addresses, as a `CIDR`, that no Connection may reach, besides those that Kubernetes reports for its nodes and its API server. Repeat the flag for each range.", rules.AppendRange(&o.Ranges.Denied))
 	fs.StringVar(&o.Isolation, "egress-isolation", o.Isolation, "What happens to a sandbox whose NetworkPolicy is still not enforced after 30 seconds. "+
 		"Require: it does not start. Report: it starts, and has the condition IsolationWeakened.")
 	fs.StringVar(&o.Await, "await-network-policy", o.Await, "Whether sandboxes without Connections wait until their NetworkPolicy is enforced: "+

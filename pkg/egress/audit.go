@@ -61,8 +61,8 @@ func asRefusal(err error) *rules.Refusal {
 			"add it to the Connection's caBundle"}
 	}
 	if errors.Is(err, ssrf.ErrProhibitedIP) {
-		return &rules.Refusal{Reason: rules.AddressNotAllowed, Message: err.Error() + ": to allow a private range, " +
-			"use the server's --egress-allowed-cidr, or --egress-allowed-tcp-cidr for plain TCP"}
+		return &rules.Refusal{Reason: rules.AddressNotAllowed, Message: err.Error() + ": to allow a private range " +
+			"or an address of the cluster, use the server's --egress-allowed-cidr, or --egress-allowed-tcp-cidr for plain TCP"}
 	}
 	return &rules.Refusal{Reason: rules.HostUnreachable, Message: err.Error()}
 }

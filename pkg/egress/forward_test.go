@@ -34,7 +34,7 @@ func TestAllPublicHosts(t *testing.T) {
 		for address, want := range map[string]string{
 			api + "/v2/a": "RequestNotAllowed", api + ":8443": "HostNotAllowed", "a.gone.example.com": "HostNotAllowed", "any.example.com:22": "HostNotAllowed",
 			"203.0.113.10": "HostNotAllowed", "a.b.svc.cluster.local": "HostNotAllowed",
-			"internal.example.com": "AddressNotAllowed: internal.example.com:443 has no public address: ask for a Connection that names the host\n",
+			"internal.example.com": "AddressNotAllowed: internal.example.com:443 has no public address outside the cluster: ask for a Connection that names the host\n",
 		} {
 			assert.Contains(w, w.get("http://"+address), "403 "+want, address)
 		}

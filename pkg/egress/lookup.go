@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"syscall"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
@@ -75,9 +76,8 @@ func lookUpRooted(ctx context.Context, lookUp LookupFunc, host string, e *entry)
 	return err
 }
 
-// lookUpWithin accepts a name if one of its addresses may be dialled.
-func lookUpWithin(ranges rules.Ranges) LookupFunc {
-	check := ranges.Control()
+// lookUpWith accepts a name if one of its addresses may be dialled.
+func lookUpWith(check func(network, address string, _ syscall.RawConn) error) LookupFunc {
 	return func(ctx context.Context, name string) error {
 		addresses, err := net.DefaultResolver.LookupNetIP(ctx, "ip", name)
 		for _, address := range addresses {

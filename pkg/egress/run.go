@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"strconv"
+	"syscall"
 	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
@@ -38,12 +39,10 @@ func (o *Options) Run(ctx context.Context, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
-	p := New(Config{
-		Authority: authority, Credentials: os.DirFS(o.Credentials), Listeners: o.Listeners, Audit: log,
-		Dial: dialWithin(o.Ranges), Lookup: lookUpWithin(o.Ranges),
-		DialPublic: dialWithin(o.Ranges.OnlyPublic()), LookupPublic: lookUpWithin(o.Ranges.OnlyPublic()),
-		DialTCP: dialWithin(o.Ranges.ForTCP()), LookupTCP: lookUpWithin(o.Ranges.ForTCP()),
-	})
+	p := New(Config{Authority: authority, Credentials: os.DirFS(o.Credentials), Listeners: o.Listeners, Audit: log})
+	p.Dial, p.Lookup = p.within(o.Ranges)
+	p.DialPublic, p.LookupPublic = p.within(o.Ranges.OnlyPublic())
+	p.DialTCP, p.LookupTCP = p.within(o.Ranges.ForTCP())
 	if err := server.Poll(ctx, p); err != nil {
 		return err
 	}
@@ -77,6 +76,10 @@ func (o *Options) Run(ctx context.Context, log *slog.Logger) error {
 	return p.Shutdown(ending)
 }
 
-func dialWithin(ranges rules.Ranges) DialFunc {
-	return (&net.Dialer{Control: ranges.Control()}).DialContext
+// within returns the functions that keep to these ranges, and out of the cluster as the latest rules describe it.
+func (p *Proxy) within(ranges rules.Ranges) (DialFunc, LookupFunc) {
+	check := func(network, address string, conn syscall.RawConn) error {
+		return ranges.Without(p.rules.get().Cluster).Control()(network, address, conn)
+	}
+	return (&net.Dialer{Control: check}).DialContext, lookUpWith(check)
 }

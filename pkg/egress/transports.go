@@ -36,7 +36,7 @@ func (p *Proxy) dialHost(ctx context.Context, address string, onlyPublic bool) (
 // hideAddress replaces an error that would let a sandbox with all public hosts look up the addresses of internal names.
 func hideAddress(err error, host string) error {
 	if errors.Is(err, ssrf.ErrProhibitedIP) {
-		return rules.AddressNotAllowed.Refuse("%s has no public address: ask for a Connection that names the host", host)
+		return rules.AddressNotAllowed.Refuse("%s has no public address outside the cluster: ask for a Connection that names the host", host)
 	}
 	return err
 }

@@ -59,6 +59,7 @@ type Endpoint struct {
 	Config
 	callers *callers
 	state   *state
+	cluster cluster
 	waits   waits
 	// authorities has the endpoint's certificate authorities by seal and host.
 	authorities sync.Map
@@ -68,6 +69,7 @@ type Endpoint struct {
 func New(cfg Config) *Endpoint {
 	e := &Endpoint{Config: cfg, callers: newCallers(cfg.Host)}
 	e.state = newState(cfg.Own, e.waits.wake)
+	e.cluster = newCluster(cfg.Host, e.waits.wakeProxies)
 	return e
 }
 
@@ -81,7 +83,7 @@ func (e *Endpoint) Serve(ctx context.Context, listener net.Listener) error {
 		BaseContext: func(net.Listener) context.Context { return ctx },
 		ErrorLog:    slog.NewLogLogger(slog.DiscardHandler, slog.LevelError), // anybody can fail a handshake
 	}
-	if !e.state.start(ctx) {
+	if !e.state.start(ctx) || !e.cluster.start(ctx) {
 		return nil
 	}
 	context.AfterFunc(ctx, func() { _ = server.Close() })

@@ -63,7 +63,7 @@ func inWorld(t *testing.T, test func(*world)) {
 		own := ownfake.NewSimpleClientset(setuptest.Connection())
 		require.NoError(t, own.Tracker().Create(v1alpha1.SchemeGroupVersion.WithResource("sandboxes"), w.box, setuptest.Namespace))
 		w.Endpoint = New(Config{Host: host, Own: own, Keys: func() keys.Ring { return w.ring }, SessionOf: func(context.Context, string, string) string { return "s" }})
-		require.True(t, w.state.start(t.Context()))
+		require.True(t, w.state.start(t.Context()) && w.cluster.start(t.Context()))
 		test(w)
 	})
 }

@@ -66,7 +66,7 @@ func (e *Endpoint) isLatest(ctx context.Context, namespace string, set *rules.Se
 func (e *Endpoint) rulesOf(ctx context.Context, boxes []*v1alpha1.Sandbox, revision string) *rules.Set {
 	set := &rules.Set{
 		Sources: map[netip.Addr]rules.Source{}, Idle: map[netip.Addr]rules.Source{},
-		Listed: map[netip.Addr]rules.ListedSource{},
+		Listed: map[netip.Addr]rules.ListedSource{}, Cluster: e.cluster.ranges(),
 	}
 	if len(boxes) > 0 {
 		set.Connections = connections.Rules(boxes[0].Spec.Egress, e.state.connectionsIn(boxes[0].Namespace))

@@ -109,8 +109,14 @@ func (w *waits) join(ctx context.Context, pod caller, end context.CancelFunc) <-
 
 // wake wakes the pod of a Sandbox, or the proxies of the namespace if none is named.
 func (w *waits) wake(namespace, sandbox string) {
+	w.wakeIf(func(pod caller) bool { return pod.namespace == namespace && pod.sandbox == sandbox })
+}
+
+func (w *waits) wakeProxies() { w.wakeIf(func(pod caller) bool { return pod.sandbox == "" }) }
+
+func (w *waits) wakeIf(concerned func(caller) bool) {
 	for pod, one := range w.byCaller.Range {
-		if pod.(caller).namespace == namespace && pod.(caller).sandbox == sandbox {
+		if concerned(pod.(caller)) {
 			select {
 			case one.(*waiter).changed <- struct{}{}:
 			default:

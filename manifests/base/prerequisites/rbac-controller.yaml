@@ -42,10 +42,11 @@ rules:
     resources: [pods/log]
     resourceNames: [sandbox-workspace-promote, sandbox-workspace-remove]
     verbs: [get]
-  # Whether sandboxes get a user namespace and an image volume depends on the kinds of node.
+  # Whether sandboxes get a user namespace and an image volume depends on the kinds of node. Egress proxies must know
+  # the nodes' public addresses, to keep sandboxes away from them.
   - apiGroups: [""]
     resources: [nodes]
-    verbs: [list]
+    verbs: [list, watch]
   # A sandbox that runs as root needs one. Nodes report that support by the handler of a RuntimeClass.
   - apiGroups: [node.k8s.io]
     resources: [runtimeclasses]

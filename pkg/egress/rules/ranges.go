@@ -66,6 +66,18 @@ func (r Ranges) Control() func(network, address string, _ syscall.RawConn) error
 		ssrf.WithDeniedV4Prefixes(slices.Clone(closed)...), ssrf.WithDeniedV6Prefixes(closed...)).Safe
 }
 
+// IsPublic reports whether a proxy without any flags could dial an address.
+func IsPublic(address netip.Addr) bool {
+	contains := func(prefix netip.Prefix) bool { return prefix.Contains(address) }
+	return slices.ContainsFunc(Public, contains) && !slices.ContainsFunc(Ranges{}.Closed(), contains)
+}
+
+// Without closes the cluster's own addresses, except for those that are allowed.
+func (r Ranges) Without(cluster []netip.Prefix) Ranges {
+	r.Denied = slices.Concat(r.Denied, cluster)
+	return r
+}
+
 // OnlyPublic returns the ranges for a Connection that allows all public hosts. What is allowed for named hosts is denied to it.
 func (r Ranges) OnlyPublic() Ranges { return Ranges{Denied: slices.Concat(r.Denied, r.Allowed)} }
 

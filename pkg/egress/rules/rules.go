@@ -47,6 +47,8 @@ type Set struct {
 	// Listed are the sandboxes with a list of hosts. They are not among the Sources, so a proxy of an earlier release
 	// refuses them.
 	Listed map[netip.Addr]ListedSource `json:"listed,omitempty"`
+	// Cluster has the public addresses of the cluster itself, which count as private.
+	Cluster []netip.Prefix `json:"cluster,omitempty"`
 	// Revision is a resourceVersion that none of the Sandboxes was newer than. It is not part of Version.
 	Revision string `json:"revision,omitempty"`
 }
