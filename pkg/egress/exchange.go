@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/egress/internal/redact"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
 	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 )
@@ -128,6 +129,9 @@ func (x *exchange) rewrite(r *httputil.ProxyRequest) {
 	out := r.Out
 	out.URL, out.Host, out.Trailer = x.to, "", nil
 	x.headers.cleanRequest(out.Header)
+	if len(x.headers.inBodies) > 0 {
+		redact.Prepare(out.Header)
+	}
 	x.prepareLFS(out)
 	if out.Body != nil {
 		if r.In.ProtoMajor == 2 { // ReverseProxy hides its Close, which a stream needs that the host ends first, as with gRPC
@@ -142,7 +146,10 @@ func (x *exchange) rewrite(r *httputil.ProxyRequest) {
 // answered sees the final answer. That of a WebSocket does not pass WriteHeader.
 func (x *exchange) answered(answer *http.Response) error {
 	if x.entry.status = answer.StatusCode; answer.StatusCode >= http.StatusOK {
-		return x.filterLFS(answer)
+		if err := x.filterLFS(answer); err != nil {
+			return err
+		}
+		return x.redactBody(answer)
 	}
 	if answer.StatusCode != http.StatusSwitchingProtocols || answer.Request.Header.Get("Upgrade") == "" {
 		return fmt.Errorf("the host answered with status %d", answer.StatusCode)
@@ -150,6 +157,21 @@ func (x *exchange) answered(answer *http.Response) error {
 	answer.Status = ""
 	x.headers.cleanAnswer(answer.Header)
 	x.entry.client.closeWhenIdle(idleTimeout)
+	return nil
+}
+
+func (x *exchange) redactBody(answer *http.Response) error {
+	if len(x.headers.inBodies) == 0 || !redact.IsText(answer) {
+		return nil
+	}
+	if redact.Coding(answer) != "" {
+		if err := x.charge(redact.CodingCost); err != nil {
+			return err
+		}
+	}
+	if err := redact.Body(answer, x.headers.inBodies); err != nil {
+		return rules.InvalidResponse.Refuse("the response cannot be checked for credentials: %v", err)
+	}
 	return nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/egress/internal/redact"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
 )
 
@@ -31,6 +32,7 @@ type headerFilter struct {
 	keepClientCredentials bool
 	added                 map[string]string // by the header's name
 	secrets               []string          // as they are stored, and as they are sent
+	inBodies              []string          // the same, as a body may have them
 }
 
 func newHeaderFilter(credentials fs.FS, injections []rules.Injection, keepClientCredentials bool) (*headerFilter, error) {
@@ -52,6 +54,7 @@ func newHeaderFilter(credentials fs.FS, injections []rules.Injection, keepClient
 		f.hide(secret[strings.LastIndexByte(secret, ' ')+1:]) // without a scheme such as "Token"
 		f.hide(secret)
 	}
+	f.inBodies = redact.Forms(f.secrets)
 	return f, nil
 }
 

@@ -80,7 +80,10 @@ func (l sandboxListener) Accept() (net.Conn, error) {
 func inWorld(t *testing.T, test func(*world)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{T: t, port: bufconn.Listen(1 << 16), roots: x509.NewCertPool(), secrets: fstest.MapFS{token.File(): {Data: []byte(secret + "\n")}}}
-		w.host = func(out http.ResponseWriter, r *http.Request) { fmt.Fprint(out, r.Header.Get("Authorization")) }
+		w.host = func(out http.ResponseWriter, r *http.Request) {
+			out.Header().Set("Content-Type", "application/octet-stream") // in text, the credential would be masked
+			fmt.Fprint(out, r.Header.Get("Authorization"))
+		}
 		outside, public := bufconn.Listen(1<<16), w.authority("public")
 		host := &http.Server{ErrorLog: quiet, Handler: http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) { w.host(out, r) }), TLSConfig: &tls.Config{
 			GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {

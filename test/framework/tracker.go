@@ -102,6 +102,7 @@ func (t *Tracker) answer(w http.ResponseWriter, r *http.Request) {
 		for header, values := range r.Header {
 			w.Header()["Echo-"+header] = values
 		}
+		_ = r.Header.Write(w)
 	case name == "endless": // a slow download
 		for pace := time.Tick(50 * time.Millisecond); r.Context().Err() == nil; <-pace {
 			fmt.Fprintln(w, "more")

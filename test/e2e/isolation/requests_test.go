@@ -233,6 +233,6 @@ func (c *connected) searchForKeys(t *testing.T, p *proof, mark string) {
 	answers, _ := io.ReadAll(conn)
 	lines, err := c.auditLines(t.Context(), framework.TrackerToken)
 	require.NoError(t, err)
-	p.attempted(!bytes.Contains(answers, []byte(framework.TrackerToken)) && len(lines) == 0, "nor is it in echoed headers, a refusal or the log")
-	p.controlled(bytes.Contains(answers, []byte(mark)), "another header is echoed")
+	p.attempted(!bytes.Contains(answers, []byte(framework.TrackerToken)) && len(lines) == 0, "nor is it in echoed headers or text, a refusal or the log")
+	p.controlled(bytes.Count(answers, []byte(mark)) == 2, "another header is echoed in both")
 }

@@ -1,0 +1,154 @@
+// Package redact keeps credentials out of the textual bodies of responses, for hosts that quote a request's headers in
+// an error or on a page for debugging. It cannot stop a host that encodes a credential in a way of its own.
+package redact
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/klauspost/compress/gzip"
+	"github.com/klauspost/compress/zlib"
+)
+
+const (
+	// minSecret is the length of the shortest secret that is masked. A shorter one would be found in ordinary text.
+	minSecret = 8
+	// CodingCost is the memory that a compressed response needs.
+	CodingCost = 640 << 10
+)
+
+var (
+	// textual matches the media types of text, and a missing one.
+	textual = regexp.MustCompile(
+		`(?i)^($|text/|message/|application/[^;]*\b(\w*json\w?|xml|yaml|toml|javascript|graphql|urlencoded)\b)`)
+	// unescaped matches the parts of a secret that no format escapes, and that are too long to occur by chance.
+	unescaped = regexp.MustCompile(`[\w.-]{16,}`)
+	// inJSON escapes a secret as those encoders of JSON do that escape the most.
+	inJSON = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `/`, `\/`)
+)
+
+// Forms returns what to search for in a body, given the secrets as they are stored and sent.
+func Forms(secrets []string) []string {
+	var forms []string
+	for _, secret := range secrets {
+		escaped := inJSON.Replace(secret)
+		forms = append(forms, secret, escaped, strings.ReplaceAll(escaped, `\/`, `/`))
+		forms = append(forms, unescaped.FindAllString(secret, -1)...)
+	}
+	slices.Sort(forms)
+	return slices.DeleteFunc(slices.Compact(forms), func(form string) bool { return len(form) < minSecret })
+}
+
+// Prepare changes a request so that it accepts only the codings that Body can read.
+func Prepare(header http.Header) {
+	accepted := header.Values("Accept-Encoding")
+	if len(accepted) == 0 {
+		return
+	}
+	chosen := "identity"
+	for offer := range strings.SplitSeq(strings.Join(accepted, ","), ",") {
+		coding, _, _ := strings.Cut(offer, ";")
+		if strings.EqualFold(strings.TrimSpace(coding), "gzip") && header.Get("Range") == "" {
+			chosen = strings.TrimSpace(offer)
+		}
+	}
+	header.Set("Accept-Encoding", chosen)
+}
+
+// IsText reports whether a response has a body that Body must read.
+func IsText(response *http.Response) bool {
+	hasBody := response.ContentLength != 0 && response.Request.Method != http.MethodHead &&
+		response.StatusCode != http.StatusNotModified
+	mediaType := response.Header.Get("Content-Type")
+	return hasBody && textual.MatchString(mediaType) && !strings.HasPrefix(mediaType, "application/grpc")
+}
+
+// Coding returns how a response is compressed. It is empty if it is not.
+func Coding(response *http.Response) string {
+	coding := strings.ToLower(strings.Join(response.Header.Values("Content-Encoding"), ", "))
+	// Some hosts write a character set, or "none", which clients take for no compression.
+	if !compressed.MatchString(coding) {
+		return ""
+	}
+	return coding
+}
+
+var compressed = regexp.MustCompile(`gzip|deflate|\bbr\b|zstd|compress|\bdc[bz]\b`)
+
+// Body masks these Forms in a response's body. It fails if the body is compressed in a way that it cannot read.
+func Body(response *http.Response, forms []string) error {
+	coding := Coding(response)
+	if coding == "" {
+		response.Body = body{newStream(response.Body, forms), response.Body}
+		return nil
+	}
+	if response.StatusCode == http.StatusPartialContent {
+		return errors.New("it is a part of a compressed text")
+	}
+	r := &recoder{from: response.Body, forms: forms}
+	switch coding { // the constructors fail only for an invalid level
+	case "gzip", "x-gzip":
+		r.open = func(from io.Reader) (io.Reader, error) { return gzip.NewReader(from) }
+		r.encoder, _ = gzip.NewWriterLevel(&r.encoded, gzip.NoCompression)
+	case "deflate":
+		r.open = func(from io.Reader) (io.Reader, error) { return zlib.NewReader(from) }
+		r.encoder, _ = zlib.NewWriterLevel(&r.encoded, zlib.NoCompression)
+	default:
+		return fmt.Errorf("it is compressed with %.40q, which the proxy has not asked for", coding)
+	}
+	response.Body = body{r, response.Body}
+	response.ContentLength = -1
+	for _, name := range []string{"Content-Length", "Content-MD5", "Content-Digest", "Repr-Digest", "Accept-Ranges"} {
+		response.Header.Del(name)
+	}
+	return nil
+}
+
+type body struct {
+	io.Reader
+	io.Closer
+}
+
+// recoder masks a compressed body. The result has the same coding, because a client may save it as it is, but is not
+// compressed again, because the sandbox is near.
+type recoder struct {
+	from  io.Reader
+	forms []string
+	// open is called by the first Read, because it waits for the body, which must not delay the headers.
+	open    func(io.Reader) (io.Reader, error)
+	plain   io.Reader
+	encoder interface {
+		io.WriteCloser
+		Flush() error
+	}
+	encoded bytes.Buffer
+	err     error
+}
+
+func (r *recoder) Read(into []byte) (int, error) {
+	if r.plain == nil && r.err == nil {
+		var decoded io.Reader
+		decoded, r.err = r.open(r.from)
+		r.plain = newStream(decoded, r.forms)
+	}
+	if r.encoded.Len() == 0 && r.err == nil {
+		var n int
+		n, r.err = r.plain.Read(into)
+		_, _ = r.encoder.Write(into[:n]) // a bytes.Buffer does not fail
+		if r.err == io.EOF {
+			_ = r.encoder.Close()
+		} else {
+			_ = r.encoder.Flush()
+		}
+	}
+	if r.encoded.Len() == 0 {
+		return 0, r.err
+	}
+	return r.encoded.Read(into)
+}
