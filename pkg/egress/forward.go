@@ -55,6 +55,9 @@ func (p *Proxy) forward(w http.ResponseWriter, r *http.Request, target rules.Tar
 	if err != nil {
 		return err
 	}
+	if err := headers.checkRequest(r.Header, target.Host); err != nil {
+		return err
+	}
 	allowed := p.rules.while(r.Context(), hold{client: e.client, target: target, still: func(now *rules.Connection) error {
 		if now.KeepClientCredentials != connection.KeepClientCredentials || !slices.Equal(now.CredentialsFor(target.Host), injections) {
 			return errors.New("the Connection's credentials have changed")

@@ -90,6 +90,22 @@ func (f *headerFilter) adds(name string) bool {
 	return false
 }
 
+// checkRequest refuses a credential that would be removed and not replaced, because the host would then answer as it
+// does a stranger. Cookies are removed silently: the scripts of most pages set some.
+func (f *headerFilter) checkRequest(header http.Header, host string) error {
+	if f.keepClientCredentials || len(f.added) > 0 {
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(header)) {
+		plain := plainName(name)
+		if plain != "cookie" && slices.Contains(clientCredentials, plain) && header[name][0] != "" {
+			return rules.OwnCredential.Refuse("the sandbox may not send a credential of its own to %s: leave out the "+
+				"header %s, or ask for kubectl sandbox allow %[1]s --own-credentials, then use a new sandbox", host, name)
+		}
+	}
+	return nil
+}
+
 func (f *headerFilter) cleanRequest(header http.Header) {
 	maps.DeleteFunc(header, func(name string, _ []string) bool {
 		name = plainName(name)

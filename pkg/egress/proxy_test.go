@@ -79,12 +79,22 @@ func TestSecret_EmptyOrOfTwoLines_CountsAsMissing(t *testing.T) {
 	})
 }
 
-func TestClientCredentials_PassOnlyWithKeep(t *testing.T) {
+func TestClientCredentials_AreReplacedOrKept_OrElseRefused(t *testing.T) {
 	inWorld(t, func(w *world) {
-		for _, keep := range []bool{false, true} {
-			w.allow(func(s *rules.Set) { s.Connections[0].Credentials, s.Connections[0].KeepClientCredentials = nil, keep })
-			assert.Equal(w, keep, strings.HasSuffix(rest(w.send(api, rawGet(api, "Authorization: mine\r\n"))), "mine"))
+		asks := func(header string) string { return rest(w.send(api, rawGet(api, header+"\r\n"))) }
+		assert.Regexp(w, `(?s)^HTTP/1.1 200.*Bearer s3cret`, asks("Authorization: mine"))
+
+		w.allow(func(s *rules.Set) { s.Connections[0].Credentials = nil })
+		for _, header := range []string{"Authorization: mine", "x_api_key: mine"} {
+			assert.Regexp(w, `(?s)^HTTP/1.1 403.*OwnCredential: .*allow api.example.com --own-credentials`, asks(header))
 		}
+		assert.NotContains(w, w.audited(), "mine")
+		for _, header := range []string{"Cookie: a=b", "Authorization:"} {
+			assert.Regexp(w, `^HTTP/1.1 200`, asks(header))
+		}
+
+		w.allow(func(s *rules.Set) { s.Connections[0].Credentials, s.Connections[0].KeepClientCredentials = nil, true })
+		assert.Regexp(w, `(?s)^HTTP/1.1 200.*mine$`, asks("Authorization: mine"))
 	})
 }
 

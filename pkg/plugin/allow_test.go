@@ -37,6 +37,7 @@ func TestAllow_CreatesOffersAndBinds(t *testing.T) {
 	for flags, want := range map[string]string{
 		"index.example.com Files.example.com": `{hosts: [files.example.com]}`,
 		"--internet":                          `{allPublicHosts: true}`,
+		"a.example.com --own-credentials":     `{hosts: [a.example.com], clientCredentials: Keep}`,
 		"--transparent-network --tcp Index.example.com:22,db.example.com:22 --tcp db.example.com:22": `{
 			tcp: [{host: index.example.com, port: 22}, {host: db.example.com, port: 22}]}`,
 		"*.example.org --secret s --port 8443": `{hosts: ["*.example.org"], port: 8443,
@@ -87,6 +88,38 @@ func TestAllow_OneOfSeveralSandboxes_TheOthersGetNothing(t *testing.T) {
 	_, said = w.run(command + w.runtime.Name)
 	assert.Contains(t, said, "also serves AgentRuntime other")
 	assert.Len(t, w.connections(), 1)
+}
+
+func TestAllow_OwnCredentials_ChangesAConnection_OnlyIfAllItsHostsAreNamed(t *testing.T) {
+	w := withClass(t)
+	for _, flags := range []string{"a.example.com b.example.com", "c.example.com --secret s"} {
+		code, said := w.run("allow " + flags)
+		require.Zero(t, code, said)
+	}
+	keeping := func() (hosts []string) {
+		for _, c := range w.connections() {
+			if c.Spec.ClientCredentials == v1alpha1.ClientCredentialsKeep {
+				hosts = append(hosts, c.Spec.Hosts...)
+			}
+		}
+		return hosts
+	}
+	for flags, want := range map[string]string{
+		"b.example.com":            "--own-credentials 'a.example.com' 'b.example.com'",
+		"c.example.com":            "adds a credential",
+		"index.example.com":        "other runtimes may use the Connection index",
+		"d.example.com --secret s": "either --secret or --own-credentials",
+		"--internet":               "applies to named hosts",
+	} {
+		code, said := w.run("allow --own-credentials " + flags)
+		assert.Equal(t, 1, code, flags)
+		assert.Contains(t, said, want)
+	}
+	assert.Empty(t, keeping())
+
+	code, said := w.run("allow --own-credentials b.example.com a.example.com")
+	require.Zero(t, code, said)
+	assert.Equal(t, []string{"a.example.com", "b.example.com"}, keeping())
 }
 
 func TestAllow_Refused_ChangesNothing(t *testing.T) {

@@ -158,7 +158,8 @@ const (
 type ClientCredentials string
 
 const (
-	// ClientCredentialsRemove removes them, so that an agent cannot send data to an attacker's account.
+	// ClientCredentialsRemove keeps them from the host, so that an agent cannot send data to an attacker's account. If
+	// the Connection has no credential to replace them with, the request is refused.
 	ClientCredentialsRemove ClientCredentials = "Remove"
 	// ClientCredentialsKeep forwards them. Image registries need this for their anonymous tokens.
 	ClientCredentialsKeep ClientCredentials = "Keep"

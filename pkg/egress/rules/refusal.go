@@ -15,6 +15,7 @@ const (
 	MisdirectedRequest Reason = "MisdirectedRequest"
 	AmbiguousPath      Reason = "AmbiguousPath"
 	RequestNotAllowed  Reason = "RequestNotAllowed"
+	OwnCredential      Reason = "OwnCredential"
 	CredentialMissing  Reason = "CredentialMissing"
 	AddressNotAllowed  Reason = "AddressNotAllowed"
 	HostNotTrusted     Reason = "HostNotTrusted"

@@ -30,6 +30,7 @@ const (
 type access struct {
 	hosts                    []string
 	internet, transparent    bool
+	ownCredentials           bool
 	secret, username, header string
 	port                     int32
 	caFile                   string
@@ -49,6 +50,8 @@ func (a *access) addFlags(flags *pflag.FlagSet) {
 		"Send the credential as this user's password instead, as git and package indexes expect")
 	flags.StringVar(&a.header, "header", "",
 		"Send the credential as the value of this header instead, such as X-Api-Key")
+	flags.BoolVar(&a.ownCredentials, "own-credentials", false, "Pass on the credentials and cookies that the sandbox "+
+		"itself sends to the hosts. It can then use anybody's account there")
 	flags.Int32Var(&a.port, "port", 0, "The TLS port of the hosts, if it is not 443")
 	flags.StringSliceVar(&a.tcp, "tcp", nil, "Allow plain TCP to `HOST:PORT`, for SSH, databases and other protocols. "+
 		"It needs a transparent network. Repeat the flag for each host and port")
@@ -64,6 +67,10 @@ func (a *access) check() (err error) {
 		return errors.New("--username and --header say how a credential is sent: name its Secret with --secret")
 	case a.username != "" && a.header != "":
 		return errors.New("give either --username or --header")
+	case a.ownCredentials && a.secret != "":
+		return errors.New("give either --secret or --own-credentials")
+	case a.ownCredentials && len(a.hosts) == 0:
+		return errors.New("--own-credentials applies to named hosts, and --internet does not need it: name at least one")
 	case a.api.name != "" && a.secret != "":
 		return errors.New("--secret is for the other hosts, and cannot be combined with --api: name the API's key " +
 			"with --api-secret, and add hosts with a credential afterwards, with kubectl sandbox allow")
@@ -189,6 +196,9 @@ func (a *access) caBundle() (string, error) {
 func (a *access) hostsSpec(caBundle string) v1alpha1.ConnectionSpec {
 	spec := v1alpha1.ConnectionSpec{ConnectionAccess: v1alpha1.ConnectionAccess{Hosts: a.hosts, Port: a.port}}
 	spec.CABundle = caBundle
+	if a.ownCredentials {
+		spec.ClientCredentials = v1alpha1.ClientCredentialsKeep
+	}
 	if a.secret == "" {
 		return spec
 	}

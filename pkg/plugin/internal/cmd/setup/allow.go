@@ -48,6 +48,7 @@ func NewAllowCommand(f *cli.Factory) *cobra.Command {
 			"so that it applies to only one of them.",
 		Example: "  kubectl sandbox allow packages.example.com files.example.com\n" +
 			"  kubectl sandbox allow git.example.com --secret git-token --username robot\n" +
+			"  kubectl sandbox allow registry.example.com --own-credentials\n" +
 			"  kubectl sandbox allow --tcp git.example.com:22 --tcp db.example.com:5432\n" +
 			"  kubectl sandbox allow --api openai <key.txt\n" +
 			"  kubectl sandbox allow --internet\n" +
@@ -77,12 +78,16 @@ func (o *allowOptions) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
+	passed, err := o.passOwnCredentials(g)
+	if err != nil {
+		return err
+	}
 	o.dropAllowed(g.bound)
 	if !cmd.Flags().Changed(transparentFlag) {
 		o.transparent = g.spec.TransparentNetwork
 	}
 	wanted, err := o.connections(g.runtime.Name, o.name)
-	if err != nil || len(wanted) == 0 && !converts {
+	if err != nil || len(wanted)+len(passed) == 0 && !converts {
 		return err
 	}
 	class := *g.spec
@@ -109,7 +114,7 @@ func (o *allowOptions) run(cmd *cobra.Command, args []string) error {
 	if converts {
 		edits = append(edits, g.makeTransparent()...)
 	}
-	return o.applyAll(ctx, append(changes, edits...))
+	return o.applyAll(ctx, slices.Concat(changes, passed, edits))
 }
 
 // grant has the objects that say what one sandbox of a runtime may reach.
