@@ -64,6 +64,9 @@ func newTransparent(t *testing.T, roles ...string) *transparent {
 		if strings.HasPrefix(name, "private") {
 			return box.pod.Status.PodIP
 		}
+		if strings.HasPrefix(name, nodeHost) {
+			return nodeAddress
+		}
 		return cmp.Or(privateHosts[strings.TrimSuffix(name, ".")], framework.PublicHost)
 	})
 	for i := range egress.Replicas {
