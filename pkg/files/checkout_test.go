@@ -23,7 +23,7 @@ func (f *fixture) pushAfter(script string) (changes string, ignored []string) {
 	return listed(r), push.Ignored
 }
 
-func TestPush_AFileIsIgnoredAfterItWasPushed_TheProjectsCopyStaysAsItIs(t *testing.T) {
+func TestPush_AFileIsIgnoredAfterItWasPushed_ItLeavesTheProject(t *testing.T) {
 	for name, rule := range map[string]string{
 		".gitignore":        "git init -q; put .gitignore=.env",
 		"its directory":     "git init -q; put .gitignore=conf/",
@@ -36,13 +36,11 @@ func TestPush_AFileIsIgnoredAfterItWasPushed_TheProjectsCopyStaysAsItIs(t *testi
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
 			f.pushAfter("put conf/.env=harmless")
-			for _, script := range []string{rule, "put conf/.env=key", "rm conf/.env"} {
-				_, ignored := f.pushAfter(script)
-				assert.Equal(t, ".env=harmless", f.tree(f.project+"/conf"), script)
-				assert.Equal(t, []string{"conf/.env"}, ignored, script)
-			}
-			changes, _ := f.pushAfter("rm -rf .gitignore .git conf")
-			assert.Contains(t, changes, "Removed conf/.env", "nothing ignores it now")
+			changes, _ := f.pushAfter(rule + "; put conf/.env=key")
+			assert.Contains(t, changes, "Removed conf/.env")
+			assert.NoFileExists(t, f.project+"/conf/.env")
+			assert.Empty(t, f.pulled(f.outside, v1alpha1.ConflictsOverwrite))
+			assert.Equal(t, "key", f.sh(f.outside, "printf %s $(cat conf/.env)"))
 		})
 	}
 }
@@ -52,8 +50,8 @@ func TestPush_ATrackedFileMatchesARule_ItFollowsTheIndex(t *testing.T) {
 	f.pushAfter("put .gitignore='*.csv' a.csv=0 b.csv=0 ':c[1].csv=0' d.csv=0 dir/e.csv=0; mkdir x; mv :* x; commit")
 	changes, ignored := f.pushAfter(`git rm -rq x; commit; put a.csv=1 d.csv=key; rm -r b.csv dir; ln -s . dir
 		git rm -q --cached d.csv`)
-	assert.Equal(t, "Changed a.csv, Removed b.csv, Added dir, Removed dir/e.csv, Removed x/:c[1].csv", changes)
-	assert.Equal(t, []string{"d.csv"}, ignored)
+	assert.Equal(t, "Changed a.csv, Removed b.csv, Removed d.csv, Added dir, Removed dir/e.csv, Removed x/:c[1].csv", changes)
+	assert.Empty(t, ignored)
 }
 
 func TestPush_ASubmodule_FollowsOnlyItsOwnRules(t *testing.T) {

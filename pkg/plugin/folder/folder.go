@@ -32,11 +32,19 @@ type Folder struct {
 	// stateRoot is root, unless the state is kept outside the folder.
 	stateRoot *os.Root
 	base      map[string]transfer.File
+	// pulled has the paths of base that came from the project, and that this folder has never pushed.
+	pulled map[string]bool
 	// Progress is told how many files and bytes have been transferred. It may be nil.
 	Progress func(files int, bytes int64)
 
 	files int
 	bytes int64
+}
+
+// recorded is what the state file has for a path.
+type recorded struct {
+	transfer.File
+	Pulled bool `json:"pulled,omitempty"`
 }
 
 // Open opens an existing directory. project identifies the other side.
@@ -52,7 +60,7 @@ func OpenWithState(directory, stateFile string) (*Folder, error) {
 }
 
 func open(directory, stateIn, stateFile string) (_ *Folder, err error) {
-	f := &Folder{stateFile: stateFile, base: map[string]transfer.File{}}
+	f := &Folder{stateFile: stateFile, base: map[string]transfer.File{}, pulled: map[string]bool{}}
 	if f.root, err = os.OpenRoot(directory); err != nil {
 		return nil, err
 	}
@@ -62,13 +70,18 @@ func open(directory, stateIn, stateFile string) (_ *Folder, err error) {
 			return nil, errors.Join(err, f.root.Close())
 		}
 	}
+	var state map[string]recorded
 	stored, err := f.stateRoot.ReadFile(f.stateFile)
 	if err == nil {
-		err = json.Unmarshal(stored, &f.base)
+		err = json.Unmarshal(stored, &state)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		f.Close()
 		return nil, fmt.Errorf("reading %s: %w: delete that file", filepath.Join(stateIn, f.stateFile), err)
+	}
+	for at, entry := range state {
+		f.base[at] = entry.File
+		f.pulled[at] = entry.Pulled
 	}
 	return f, nil
 }
@@ -88,7 +101,11 @@ func (f *Folder) prepareState() error {
 }
 
 func (f *Folder) saveState() error {
-	encoded, err := json.Marshal(f.base)
+	state := map[string]recorded{}
+	for at, file := range f.base {
+		state[at] = recorded{file, f.pulled[at]}
+	}
+	encoded, err := json.Marshal(state)
 	if err != nil {
 		return err
 	}

@@ -172,3 +172,47 @@ func TestPull_WithTheRecordOfFormat4_KnowsWhichSideHasChanged(t *testing.T) {
 	}, changes)
 	assert.Equal(t, "link:mine\nsrc/edited:new\n", c.sh("grep . link src/*"))
 }
+
+func (c checkout) push() *Push {
+	push, err := c.open().NewPush(c.Context())
+	require.NoError(c, err)
+	require.NoError(c, push.Record())
+	return push
+}
+
+func (c checkout) pull(project string) {
+	_, err := c.download(project).Apply(v1alpha1.ConflictsOverwrite)
+	require.NoError(c, err)
+}
+
+func TestPush_AFileIsIgnoredLater_LeavesTheProject_OnlyIfThisFolderHasPushedIt(t *testing.T) {
+	c := checkout{t, t.TempDir()}
+	c.sh("git init -q; printf secret >.env; printf secret >deleted")
+	c.push()
+	c.pull(".env=edited deleted=secret moved=work")
+	c.sh("printf '.env\ndeleted\nmoved' >.git/info/exclude; rm deleted")
+
+	push := c.push()
+
+	assert.Equal(t, []transfer.Entry{
+		{Path: ".env", Base: fileWith("edited")}, {Path: "deleted", Base: fileWith("secret")},
+	}, push.Changes)
+	assert.Equal(t, []string{"moved"}, push.Ignored)
+	assert.Empty(t, c.push().Changes)
+	c.pull("moved=work")
+	assert.Equal(t, "edited", c.sh("cat .env"))
+}
+
+func TestPull_TheProjectRemovesAFile_ItStaysIfGitIgnoresIt(t *testing.T) {
+	for _, repository := range []string{"true", "git init -q"} {
+		c := checkout{t, t.TempDir()}
+		c.sh(repository)
+		c.pull("sub/ignored=a ignored-by-the-pull=b plain=c")
+		c.sh("echo ignored >sub/.gitignore")
+
+		c.pull(".gitignore=ignored-by-the-pull")
+
+		assert.Equal(t, "ignored-by-the-pull\nsub/ignored\n", c.sh("find * -type f ! -name .gitignore"), repository)
+		assert.Empty(t, c.push().Withdrawn, "the project no longer has them")
+	}
+}

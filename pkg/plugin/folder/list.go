@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gitignore"
 	"github.com/altairalabs/omnia-sandboxes/pkg/transfer"
 )
 
@@ -101,6 +102,26 @@ func (f *Folder) IgnoredAdditions(ctx context.Context, pulled []task.Change) (ig
 		}
 	}
 	return ignored, nil
+}
+
+// ignoredNowOrAfterwards returns a function that reports whether git ignores a file, or will once the pull has written
+// the project's .gitignore files. Whoever ignores a file and pushes sends the new rule together with the removal.
+func (p *Pull) ignoredNowOrAfterwards() func(at string) (bool, error) {
+	incoming := map[*repository]*gitignore.Matcher{}
+	for top, r := range p.listed.repositories {
+		incoming[r] = gitignore.New(func(directory string) ([]byte, error) {
+			name := path.Join(top, directory, ".gitignore")
+			content, _ := p.root.ReadFile(cmp.Or(p.staged[name], name)) // Like git, go on without it.
+			return content, nil
+		})
+	}
+	return func(at string) (bool, error) {
+		r := p.listed.repositoryOf(at)
+		if ignored, err := r.ignores(at, false); ignored || err != nil || r.tracked[at] {
+			return ignored, err
+		}
+		return incoming[r].Ignored(r.relative(at), false)
+	}
 }
 
 // ignoredInProject returns the sorted paths that the project has, and that git ignores and does not track.

@@ -31,6 +31,7 @@ type Pull struct {
 	// MayRemoveMost lets Apply remove most of the folder's files.
 	MayRemoveMost bool
 
+	listed        *listing
 	local, remote map[string]transfer.File
 	staged        map[string]string // where the content of a remote file is
 	skipped       map[string]string // with the reason
@@ -46,8 +47,8 @@ func (f *Folder) NewPull(ctx context.Context) (*Pull, error) {
 	if err != nil {
 		return nil, err
 	}
-	pull := &Pull{Folder: f, local: local, remote: map[string]transfer.File{}, staged: map[string]string{},
-		skipped: map[string]string{}}
+	pull := &Pull{Folder: f, listed: listed, local: local, remote: map[string]transfer.File{},
+		staged: map[string]string{}, skipped: map[string]string{}}
 	pull.Discard() // An earlier one may have been killed.
 	return pull, errors.Join(f.prepareState(), f.root.MkdirAll(stagingDirectory, 0o700))
 }
@@ -136,7 +137,7 @@ func (p *Pull) Apply(policy v1alpha1.ConflictPolicy) (done []task.Change, err er
 			if err := p.apply(&change, policy); err != nil {
 				return done, errors.Join(err, p.saveState())
 			}
-			p.setBase(change.Path, p.remote[change.Path])
+			p.accept(change.Path)
 			done = append(done, change)
 		}
 	}
@@ -145,6 +146,14 @@ func (p *Pull) Apply(policy v1alpha1.ConflictPolicy) (done []task.Change, err er
 	}
 	slices.SortFunc(done, func(a, b task.Change) int { return strings.Compare(a.Path, b.Path) })
 	return done, p.saveState()
+}
+
+// accept records that the folder has got the project's version of a path.
+func (p *Pull) accept(at string) {
+	if _, known := p.base[at]; !known {
+		p.pulled[at] = true
+	}
+	p.setBase(at, p.remote[at])
 }
 
 func (p *Pull) isRemoved(at string) bool { return p.remote[at] == transfer.File{} }
@@ -218,6 +227,7 @@ func (p *Pull) Changes() (changes []task.Change, err error) {
 			removed[strings.ToLower(at)] = at
 		}
 	}
+	isIgnored := p.ignoredNowOrAfterwards()
 	for _, at := range union(p.remote, p.base) {
 		remote, base := p.remote[at], p.base[at]
 		if remote == base || isBelow(at, p.skipped) {
@@ -227,10 +237,20 @@ func (p *Pull) Changes() (changes []task.Change, err error) {
 		if err != nil {
 			return nil, err
 		}
+		var stays bool
+		if p.isRemoved(at) {
+			if stays, err = isIgnored(at); err != nil {
+				return nil, err
+			}
+		}
 		change := task.Change{Path: at}
 		switch {
 		case local == remote:
-			p.setBase(at, remote)
+			p.accept(at)
+			continue
+		case stays:
+			p.skipped[at] = "it was removed from the project, but git ignores it, so yours is kept"
+			p.accept(at)
 			continue
 		case local != base:
 			change.Action = task.ActionConflict

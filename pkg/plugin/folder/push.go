@@ -15,7 +15,10 @@ type Push struct {
 	*Folder
 	// Changes has an entry for each added, changed or removed path.
 	Changes []transfer.Entry
-	// Ignored has the project's files that git ignores and does not track. They are neither updated nor removed.
+	// Withdrawn has the files that this folder has pushed, and that git now ignores and does not track. They may be
+	// secret, so Changes removes them from the project.
+	Withdrawn []string
+	// Ignored has the project's other files that git ignores and does not track. They are neither updated nor removed.
 	Ignored []string
 	skipped map[string]bool
 }
@@ -31,8 +34,16 @@ func (f *Folder) NewPush(ctx context.Context) (*Push, error) {
 		return nil, err
 	}
 	push := &Push{Folder: f, skipped: map[string]bool{}}
-	if push.Ignored, err = listed.ignoredInProject(ctx); err != nil {
+	ignored, err := listed.ignoredInProject(ctx)
+	if err != nil {
 		return nil, err
+	}
+	for _, at := range ignored {
+		if f.pulled[at] {
+			push.Ignored = append(push.Ignored, at)
+		} else {
+			push.Withdrawn = append(push.Withdrawn, at)
+		}
 	}
 	for _, at := range union(local, f.base) {
 		_, ignored := slices.BinarySearch(push.Ignored, at)
@@ -44,8 +55,7 @@ func (f *Folder) NewPush(ctx context.Context) (*Push, error) {
 	return push, f.prepareState() // A folder that cannot record the push must not begin it.
 }
 
-// RemoveIgnored has the push remove the project's copies of the Ignored files. They may have been ignored because they
-// are secret.
+// RemoveIgnored has the push remove the project's copies of the Ignored files too.
 func (p *Push) RemoveIgnored() {
 	for _, at := range p.Ignored {
 		p.Changes = append(p.Changes, transfer.Entry{Path: at, Base: p.base[at]})
@@ -91,6 +101,7 @@ func (p *Push) Record() error {
 	for _, entry := range p.Changes {
 		if !isBelow(entry.Path, p.skipped) {
 			p.setBase(entry.Path, entry.File)
+			delete(p.pulled, entry.Path)
 		}
 	}
 	return p.saveState()

@@ -30,8 +30,8 @@ func newPushCommand(f *cli.Factory) *cobra.Command {
 		Short: "Upload what has changed in a folder to a project",
 		Args:  cli.Arguments(2, 2),
 		Long: "Upload what has changed in a folder since its last push or pull. " +
-			"It leaves out .git and what git ignores, " +
-			"and changes nothing if the project has changed one of the same files.",
+			"It leaves out .git and what git ignores, and removes the files that it has sent before git ignored them. " +
+			"It changes nothing if the project has changed one of the same files.",
 		Example: "  kubectl sandbox project push . shop",
 		RunE:    f.Connected(&o.cluster, o.run),
 	}
@@ -86,5 +86,8 @@ func (o *pushOptions) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	o.printChanges(status)
+	for _, at := range push.Withdrawn {
+		fmt.Fprintf(o.ErrOut, "Git now ignores %q, so it was removed from the project. Running sandboxes keep it.\n", at)
+	}
 	return errors.Join(o.printOutcome(status, o.cluster.Namespace, false), push.Record())
 }
