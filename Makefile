@@ -52,7 +52,7 @@ build: ## Build the server into bin/
 	CGO_ENABLED=0 GOWORK=off go build -trimpath -o bin/sandbox-apiserver ./cmd/sandbox-apiserver
 
 .PHONY: release
-release: ## Write images, manifests, chart and plugin into dist/ (VERSION=v0.6.0-rc.1 instead of the source's; REGISTRY=host/path; PUSH=true; PLATFORMS=linux/amd64,...; DIST=folder)
+release: ## Write images, manifests, chart and plugin into dist/ (VERSION=v0.7.0-rc.1 instead of the source's; REGISTRY=host/path; PUSH=true; PLATFORMS=linux/amd64,...; DIST=folder)
 	$(RELEASE) -dist="$(DIST)" -push=$(or $(PUSH),false)
 
 .PHONY: browser-image

@@ -18,7 +18,7 @@ from ._results import FileEvent, ProcessInfo
 from ._sandbox import CommandResult, Commands, Disruption, Entry, Files, Sandbox
 from ._snapshots import Snapshot
 
-__version__ = "0.6.0"
+__version__ = "0.7.0"
 
 __all__ = [
     "CommandResult", "Commands", "Disruption", "Ended", "Entry", "Files", "Forbidden", "Interrupted", "Limit", "NotReady",
