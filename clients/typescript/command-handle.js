@@ -39,11 +39,11 @@ export class CommandHandle {
   /**
    * @param {any} front @param {number} pid
    * @param {{tag?: string, notice?: string, callbacks?: OutputCallbacks, stream?: AsyncGenerator<any, void>,
-   *   abort?: AbortController, maxOutputBytes?: number}} [options]
+   *   abort?: AbortController, maxOutputBytes?: number, whole?: boolean}} [options]
    */
-  constructor(front, pid, { tag, notice, callbacks = {}, stream, abort, maxOutputBytes } = {}) {
+  constructor(front, pid, { tag, notice, callbacks = {}, stream, abort, maxOutputBytes, whole } = {}) {
     this.#front = front;
-    this.#output = new Output(maxOutputBytes);
+    this.#output = new Output(maxOutputBytes, whole);
     this.#notice = notice;
     // Another process may get the pid after a restart of the sandbox, but not the tag.
     this.#selector = tag ? { tag } : { pid };

@@ -1,5 +1,6 @@
 import { StringDecoder } from "node:string_decoder";
-import { Tail } from "./tail.js";
+import { CommandStopped } from "./errors.js";
+import { keptBytes, Tail } from "./tail.js";
 
 /**
  * @typedef {object} End The last event of a process.
@@ -15,11 +16,16 @@ import { Tail } from "./tail.js";
 export class Output {
   #stdout;
   #stderr;
+  #whole;
   /** How many bytes the process had written up to the last that were taken. */
   offset = 0;
 
-  /** @param {number} [maxBytes] How much of each stream the result keeps. */
-  constructor(maxBytes) {
+  /**
+   * @param {number} [maxBytes] How much of each stream the result keeps.
+   * @param {boolean} [whole] Makes take throw CommandStopped instead of dropping the beginning of the output.
+   */
+  constructor(maxBytes, whole = false) {
+    this.#whole = whole;
     this.#stdout = { tail: new Tail(maxBytes), decoder: new StringDecoder() };
     this.#stderr = { tail: new Tail(maxBytes), decoder: new StringDecoder() };
   }
@@ -34,9 +40,22 @@ export class Output {
     const onText = data.stderr ? onStderr : onStdout;
     this.offset += bytes.length;
     tail.add(bytes);
+    if (this.#whole && tail.truncated) {
+      const excess = `its ${data.stderr ? "stderr" : "stdout"} exceeded ${keptBytes >> 20} MiB`;
+      const remedy = "redirect it to a file, or give maxOutputBytes to keep only its end";
+      throw this.stopped(`${excess}: ${remedy}`, "OutputTooLarge");
+    }
     const text = onText && decoder.write(bytes);
     await onData?.(bytes);
     if (text) await onText(text);
+  }
+
+  /** @param {string} why @param {string} reason */
+  stopped(why, reason) {
+    const error = new CommandStopped(`the command was killed, because ${why}`, reason);
+    error.stdout = this.#stdout.tail.text();
+    error.stderr = this.#stderr.tail.text();
+    return error;
   }
 
   /**

@@ -9,10 +9,11 @@ import { milliseconds, processConfig } from "./options.js";
  * Starts a process. Its output is followed from the start if there is a callback, or if a wait follows at once.
  * @param {any} front @param {string | readonly string[]} cmd
  * @param {{cwd?: string, envs?: Record<string, string>, timeout?: number, stdin?: boolean, pty?: object,
- *   user?: string, maxOutputBytes?: number, signal?: AbortSignal}} options
+ *   user?: string, maxOutputBytes?: number, whole?: boolean, signal?: AbortSignal}} options
  * @param {import("./command-handle.js").OutputCallbacks} callbacks
  */
-export async function start(front, cmd, { cwd, envs, timeout, stdin, pty, user, maxOutputBytes, signal }, callbacks) {
+export async function start(front, cmd, options, callbacks) {
+  const { cwd, envs, timeout, stdin, pty, user, maxOutputBytes, whole, signal } = options;
   if (!cmd.length) throw new TypeError("cmd is empty: give a command line, or a program and its arguments");
   signal?.throwIfAborted();
   const tag = randomUUID();
@@ -23,13 +24,14 @@ export async function start(front, cmd, { cwd, envs, timeout, stdin, pty, user, 
   const { value } = await stream.next();
   if (!value) throw interrupted("the stream ended early");
   const { event, notice } = value;
-  return new CommandHandle(front, event.start.pid, { tag, notice, callbacks, stream, abort, maxOutputBytes });
+  return new CommandHandle(front, event.start.pid, { tag, notice, callbacks, stream, abort, maxOutputBytes, whole });
 }
 
 /**
  * Starts a command in the background, and sends it its input. It kills the command if that fails.
  * @param {any} front @param {string | readonly string[]} cmd
- * @param {Omit<import("./typedefs.js").RunOptions, "stdin"> & {stdin?: string | Uint8Array | boolean}} options
+ * @param {Omit<import("./typedefs.js").RunOptions, "stdin"> & {stdin?: string | Uint8Array | boolean,
+ *   whole?: boolean}} options
  */
 export async function run(front, cmd, { stdin, onStdout, onStderr, ...options }) {
   const handle = await start(front, cmd, { ...options, stdin: Boolean(stdin) }, { onStdout, onStderr });

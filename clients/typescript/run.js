@@ -1,5 +1,5 @@
 // Commands in the foreground.
-import { callSeconds, slackSeconds, within } from "./attempts.js";
+import { slackSeconds, within } from "./attempts.js";
 import { Interrupted, ToolError } from "./errors.js";
 import * as fallback from "./fallback.js";
 import { interrupted } from "./gateway.js";
@@ -11,6 +11,10 @@ import { keptBytes } from "./tail.js";
 // The tool server can withhold all output but this much of its end. One without a boot ID is older.
 const maxTailBytes = 16 << 20;
 const olderMaxTailBytes = 1 << 20;
+// A caller that keeps no more than this accepts a gap in the output.
+const shortTailBytes = 1 << 20;
+// The timeout of a command whose call has none. That of the class is for MCP's clients, which give up much sooner.
+export const defaults = { seconds: 30 * 60 };
 
 /** @typedef {import("./front.js").Front} Front */
 /** @typedef {import("./typedefs.js").RunOptions} RunOptions */
@@ -24,7 +28,7 @@ export function run(front, cmd, options) {
   if (given < 0) throw new ToolError(`timeout is ${given}: give a number of seconds, or 0 for no limit`, "ToolError");
   if (timeout === 0) return runAsProcess(front, cmd, { ...options, timeout });
   const asUser = front.asUser(options.user);
-  const seconds = timeout === undefined ? callSeconds : timeout + slackSeconds;
+  const seconds = (timeout ?? defaults.seconds) + slackSeconds;
   return within(seconds, (signal) => runOnce(asUser, cmd, { ...options, timeout, signal }), options.signal);
 }
 
@@ -34,7 +38,8 @@ export function run(front, cmd, options) {
  */
 async function runAsProcess(front, cmd, options) {
   // The callback makes the handle follow the output from its first byte.
-  const handle = await processes.run(front, cmd, { ...options, onStdout: options.onStdout ?? (() => {}) });
+  const onStdout = options.onStdout ?? (() => {});
+  const handle = await processes.run(front, cmd, { ...options, onStdout, whole: options.maxOutputBytes === undefined });
   let result;
   try {
     result = await handle.wait({ signal: options.signal });
@@ -42,7 +47,7 @@ async function runAsProcess(front, cmd, options) {
     await Promise.allSettled([handle.disconnect(), handle.kill()]);
     throw error;
   }
-  const needsAllOutput = front.failOnLoss || (options.maxOutputBytes ?? 0) > keptBytes;
+  const needsAllOutput = front.failOnLoss || (options.maxOutputBytes ?? keptBytes) > shortTailBytes;
   if (!handle.missedBytes || !needsAllOutput) return result;
   const lost = `the command has run, but ${handle.missedBytes} bytes of its output were lost while its connection was broken`;
   throw new Interrupted(`${lost}: run it again, or redirect its output to a file`, "Interrupted");
@@ -57,7 +62,7 @@ async function runOnce(front, cmd, options) {
   const fitsTail = maxOutputBytes <= (front.bootId ? maxTailBytes : olderMaxTailBytes);
   const request = {
     process: processConfig(cmd, options),
-    timeoutMs: timeout && milliseconds(timeout),
+    timeoutMs: milliseconds(timeout ?? defaults.seconds),
     // Without a callback, what the result cannot hold need not cross the network.
     tailBytes: onStdout || onStderr || !fitsTail ? 0 : maxOutputBytes,
   };
@@ -70,7 +75,7 @@ async function runOnce(front, cmd, options) {
     if (!fallback.isNeeded(error)) throw error;
     return fallback.run(front, cmd, options);
   }
-  const output = new Output(maxOutputBytes);
+  const output = new Output(maxOutputBytes, options.maxOutputBytes === undefined);
   let end;
   let inCallback = false;
   try {
@@ -86,5 +91,9 @@ async function runOnce(front, cmd, options) {
     if (!end) throw error instanceof ToolError && !inCallback ? new Interrupted(error.message, "Interrupted") : error;
   }
   if (!end) throw interrupted("the stream ended early");
+  if (timeout === undefined && end.timedOut) {
+    const why = `it has run for ${defaults.seconds} seconds: give a longer timeout, or 0 for no limit`;
+    throw output.stopped(why, "DefaultTimeout");
+  }
   return output.result(end, first.value?.notice);
 }

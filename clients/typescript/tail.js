@@ -1,4 +1,4 @@
-export const keptBytes = 1 << 20;
+export const keptBytes = 64 << 20;
 
 /** The end of a stream. */
 export class Tail {

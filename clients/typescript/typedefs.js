@@ -184,8 +184,8 @@
  * @property {Record<string, string>} [envs]
  * @property {Input} [stdin]
  * @property {string} [user] Another user than the class's needs a class with fullRoot.
- * @property {number} [maxOutputBytes] How much of the end of each stream the result keeps. The default is 1 MiB.
- * @property {number} [timeout] After how many seconds the command is killed. 0 means never. The default is the class's.
+ * @property {number} [maxOutputBytes] Keeps only this much of the end of each stream, however long the output is.
+ * @property {number} [timeout] After how many seconds the command is killed. 0 means never. The default is 1800.
  * @property {(text: string) => unknown} [onStdout]
  * @property {(text: string) => unknown} [onStderr]
  * @property {AbortSignal} [signal] Cancels the call, which kills the command.

@@ -403,7 +403,7 @@ type ToolServer struct {
 	// MiB of each stream, and no file is written.
 	// +optional
 	MaxOutputBytes int32 `json:"maxOutputBytes,omitempty"`
-	// defaultTimeoutSeconds is how long a command may run if its call sets no timeout (1 to 3600). Defaults to 60. Many MCP clients
+	// defaultTimeoutSeconds is how long a command may run if its MCP call sets no timeout (1 to 3600). Defaults to 60. Many MCP clients
 	// give up after 60 seconds, so a smaller value lets them receive the output.
 	// +optional
 	DefaultTimeoutSeconds int32 `json:"defaultTimeoutSeconds,omitempty"`

@@ -8,7 +8,7 @@ from ._asyncio import AsyncSandbox
 from ._build import Template
 from ._client import Client
 from ._code import Execution, ExecutionError, Result
-from ._errors import BuildFailed, Ended, Forbidden, ImageNotFound, Interrupted, Limit, Lost, NotReady, SandboxError, SnapshotFailed, SnapshotNotFound, ToolError
+from ._errors import BuildFailed, CommandStopped, Ended, Forbidden, ImageNotFound, Interrupted, Limit, Lost, NotReady, SandboxError, SnapshotFailed, SnapshotNotFound, ToolError
 from ._handles import CodeContexts, CommandHandle, Pty, Watch
 from ._info import SandboxInfo
 from ._metrics import Metrics
@@ -25,5 +25,5 @@ __all__ = [
     "Sandbox", "SandboxError", "ToolError",
     "AsyncCommandHandle", "AsyncSandbox", "CodeContexts", "CommandHandle", "Execution", "ExecutionError", "FileEvent", "ProcessInfo", "Pty",
     "Result", "SandboxInfo", "Watch", "Client", "Metrics", "ImageNotFound", "Lost",
-    "Snapshot", "SnapshotFailed", "SnapshotNotFound", "BuildFailed", "Template", "Proposal",
+    "Snapshot", "SnapshotFailed", "SnapshotNotFound", "BuildFailed", "Template", "Proposal", "CommandStopped",
 ]

@@ -23,11 +23,15 @@ from ._transport.wait import IN_FLIGHT_SECONDS
 
 # A call gets this long beyond its own work, for example to resume its sandbox.
 SLACK_SECONDS = 120
+# The timeout of a command whose call has none. That of the class is for MCP's clients, which give up much sooner.
+DEFAULT_COMMAND_SECONDS = 30 * 60
 # No class has a longer default timeout.
 MAX_COMMAND_SECONDS = 3600
 # The tool server can withhold all output but this much of its end. One without a boot ID is older.
 MAX_TAIL_BYTES = 16 << 20
 OLDER_MAX_TAIL_BYTES = 1 << 20
+# A caller that keeps no more than this accepts a gap in the output.
+SHORT_TAIL_BYTES = 1 << 20
 
 
 class AsyncCommands:
@@ -72,7 +76,7 @@ class AsyncCommands:
         stdin: str | bytes | None = ...,
         background: Literal[False] = ...,
         user: str | None = ...,
-        max_output_bytes: int = ...,
+        max_output_bytes: int | None = ...,
     ) -> CommandResult: ...
     @overload
     async def run(
@@ -87,7 +91,7 @@ class AsyncCommands:
         stdin: str | bytes | bool | None = ...,
         background: Literal[True],
         user: str | None = ...,
-        max_output_bytes: int = ...,
+        max_output_bytes: int | None = ...,
     ) -> AsyncCommandHandle: ...
     async def run(
         self,
@@ -101,19 +105,21 @@ class AsyncCommands:
         stdin: str | bytes | bool | None = None,
         background: bool = False,
         user: str | None = None,
-        max_output_bytes: int = KEPT_BYTES,
+        max_output_bytes: int | None = None,
     ) -> CommandResult | AsyncCommandHandle:
         """Runs a string with the class's shell, or a list without a shell, once. See Commands.run."""
         if stdin is True and not background:
             raise SandboxError("stdin=True needs background=True: otherwise give the input as a string", "BadRequest")
-        if isinstance(max_output_bytes, bool) or not isinstance(max_output_bytes, int) or max_output_bytes < 1:
+        kept = KEPT_BYTES if max_output_bytes is None else max_output_bytes
+        if isinstance(kept, bool) or not isinstance(kept, int) or kept < 1:
             raise wrong_option("max_output_bytes", max_output_bytes, "a whole number from 1")
         data = _input(stdin)
         if not background and timeout != 0:
             front = self._front.as_user(user)
             return await _run(front, cmd, cwd, envs, timeout, data, on_stdout, on_stderr, max_output_bytes)
         request = {**_request(cmd, cwd, envs, timeout), "stdin": bool(stdin)}
-        process, stream = await _start(self._front, request, user, on_stdout, on_stderr, max_output_bytes)
+        process, stream = await _start(self._front, request, user, on_stdout, on_stderr, kept)
+        process.transcript.whole = max_output_bytes is None and not background
         handle = AsyncCommandHandle(process)
         try:
             if background:
@@ -125,7 +131,7 @@ class AsyncCommands:
         except BaseException:
             await clean_up(handle.kill)
             raise
-        needs_all_output = self._front.fail_on_loss or max_output_bytes > KEPT_BYTES
+        needs_all_output = self._front.fail_on_loss or kept > SHORT_TAIL_BYTES
         if handle.missed_bytes and needs_all_output:
             message = (
                 f"the command has run, but {handle.missed_bytes} bytes of its output were lost while its connection"
@@ -202,25 +208,26 @@ async def _run(
     stdin: bytes,
     on_stdout: OnText | None,
     on_stderr: OnText | None,
-    max_output_bytes: int,
+    max_output_bytes: int | None,
 ) -> CommandResult:
     """Runs a command that is killed if its stream closes."""
+    seconds = DEFAULT_COMMAND_SECONDS if timeout is None else timeout
+    kept = max_output_bytes or KEPT_BYTES
     try:
-        request = _request(cmd, cwd, envs, timeout)
+        request = _request(cmd, cwd, envs, seconds)
     except SandboxError as error:  # Wrong arguments are a ToolError, whichever side finds them.
         raise ToolError(str(error), "ToolError") from None
     max_tail_bytes = MAX_TAIL_BYTES if front.boot_id else OLDER_MAX_TAIL_BYTES
-    if not on_stdout and not on_stderr and max_output_bytes <= max_tail_bytes:
-        request["tailBytes"] = max_output_bytes
-    deadline = after((timeout or MAX_COMMAND_SECONDS) + SLACK_SECONDS)
+    if not on_stdout and not on_stderr and kept <= max_tail_bytes:
+        request["tailBytes"] = kept
+    deadline = after(seconds + SLACK_SECONDS)
     stream = None
     with _fallback.unless_unsupported():  # not around the callbacks, whose errors would run the command again
         stream = await front.stream(SERVICE + "Run", request, stdin, deadline=deadline, read_error=basic_error)
     if stream is None:
-        return await _fallback.run(
-            front, cmd, cwd, envs, timeout, stdin, on_stdout, on_stderr, max_output_bytes, deadline
-        )
-    transcript = Transcript(max_output_bytes)
+        return await _fallback.run(front, cmd, cwd, envs, timeout, stdin, on_stdout, on_stderr, kept, deadline)
+    transcript = Transcript(kept)
+    transcript.whole = max_output_bytes is None
     with closing(stream):
         message = await stream.next(basic_error)
         while message:
@@ -229,6 +236,9 @@ async def _run(
             message = await stream.next(lambda error: interrupted(error["message"]))
     if transcript.end is None:
         raise interrupted("the stream ended early")
+    if timeout is None and transcript.end.get("timedOut"):
+        why = f"it has run for {seconds:g} seconds: give a longer timeout, or 0 for no limit"
+        raise transcript.stopped(why, "DefaultTimeout")
     return transcript.result()
 
 

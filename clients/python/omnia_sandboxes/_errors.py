@@ -52,6 +52,16 @@ class Interrupted(SandboxError):
     """No result arrived. The call may have run in part or in full."""
 
 
+class CommandStopped(SandboxError):
+    """A command was killed at a limit that its call has not chosen. reason is "DefaultTimeout" or "OutputTooLarge".
+
+    stdout and stderr have the end of its output.
+    """
+
+    stdout: str = ""
+    stderr: str = ""
+
+
 class ToolError(SandboxError):
     """The tool itself reported an error, such as a missing file. code is the name of its errno, if it has one."""
 

@@ -8,9 +8,10 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from ._blocking import notify
+from ._errors import CommandStopped
 from ._results import CommandResult
 
-KEPT_BYTES = 1 << 20
+KEPT_BYTES = 64 << 20
 # In UTF-8, these bytes never begin a character.
 CONTINUATION_BYTES = bytes(range(0x80, 0xC0))
 
@@ -43,6 +44,8 @@ class Transcript:
     """Collects the messages of a process's streams."""
 
     def __init__(self, kept_bytes: int = KEPT_BYTES) -> None:
+        # If it is set, take raises CommandStopped instead of dropping the beginning of the output.
+        self.whole = False
         self.offset = 0
         self.missed_bytes = 0
         self.notice: str | None = None
@@ -63,6 +66,9 @@ class Transcript:
             data = base64.b64decode(encoded)
             self.offset += len(data)
             self._tails[name].add(data)
+            if self.whole and self._tails[name].truncated:
+                remedy = "redirect it to a file, or give max_output_bytes to keep only its end"
+                raise self.stopped(f"its {name} exceeded {KEPT_BYTES >> 20} MiB: {remedy}", "OutputTooLarge")
             return name, data
         return None
 
@@ -71,6 +77,12 @@ class Transcript:
         callback = on_stderr if name == "stderr" else on_stdout
         if callback and (text := self._tails[name].decoder.decode(data)):
             await notify(callback, text)
+
+    def stopped(self, why: str, reason: str) -> CommandStopped:
+        error = CommandStopped(f"the command was killed, because {why}", reason)
+        error.stdout = self._tails["stdout"].text()
+        error.stderr = self._tails["stderr"].text()
+        return error
 
     def result(self) -> CommandResult:
         end = self.end or {}

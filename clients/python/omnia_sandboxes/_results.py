@@ -11,7 +11,7 @@ EntryType = Literal["file", "directory", "symlink", "other"]
 
 @dataclass(frozen=True)
 class CommandResult:
-    """stdout and stderr hold at most the last max_output_bytes each. truncated says that a beginning is missing.
+    """truncated says that a part of stdout or stderr is missing, which takes max_output_bytes or a background process.
 
     out_of_memory says that a process was killed at the sandbox's memory limit while the command ran.
     notice says which files or processes the sandbox has lost since the last call, or which hosts it was refused.

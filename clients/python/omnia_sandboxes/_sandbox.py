@@ -20,7 +20,7 @@ from ._transport.front import Front
 from ._handles import CodeContexts, CommandHandle, Pty, Watch, blocking_handle, pieces_of
 from ._info import SandboxInfo
 from ._metrics import Metrics
-from ._output import KEPT_BYTES, OnText
+from ._output import OnText
 from ._process import AsyncCommandHandle
 from ._proposals import PROPOSE_SECONDS, Proposal
 from ._results import CommandResult as CommandResult
@@ -314,23 +314,25 @@ class Commands:
     def run(
         self, cmd: str | Sequence[str], cwd: str | None = ..., envs: Mapping[str, str] | None = ..., timeout: float | None = ...,
         on_stdout: OnText | None = ..., on_stderr: OnText | None = ..., *, stdin: str | bytes | None = ..., background: Literal[False] = ...,
-        user: str | None = ..., max_output_bytes: int = ...,
+        user: str | None = ..., max_output_bytes: int | None = ...,
     ) -> CommandResult: ...
     @overload
     def run(
         self, cmd: str | Sequence[str], cwd: str | None = ..., envs: Mapping[str, str] | None = ..., timeout: float | None = ...,
         on_stdout: OnText | None = ..., on_stderr: OnText | None = ..., *, stdin: str | bytes | bool | None = ..., background: Literal[True],
-        user: str | None = ..., max_output_bytes: int = ...,
+        user: str | None = ..., max_output_bytes: int | None = ...,
     ) -> CommandHandle: ...
     def run(
         self, cmd: str | Sequence[str], cwd: str | None = None, envs: Mapping[str, str] | None = None, timeout: float | None = None,
         on_stdout: Callable[[str], object] | None = None, on_stderr: Callable[[str], object] | None = None, *, stdin: str | bytes | bool | None = None,
-        background: bool = False, user: str | None = None, max_output_bytes: int = KEPT_BYTES,
+        background: bool = False, user: str | None = None, max_output_bytes: int | None = None,
     ) -> CommandResult | CommandHandle:
-        """Runs a string with the class's shell, or a list without a shell, once. Neither an exit code nor the timeout raises an error.
+        """Runs a string with the class's shell, or a list without a shell, once. Neither an exit code nor your timeout raises an error.
 
         timeout=0 means no limit, which is the default in the background. There, stdin=True keeps the input open for send_stdin.
-        user needs a class with fullRoot. The result keeps the last max_output_bytes of each stream.
+        user needs a class with fullRoot. With max_output_bytes, the result keeps only the end of each stream.
+        In the foreground, it raises CommandStopped after 30 minutes unless you give timeout, and after 64 MiB of one
+        stream unless you give max_output_bytes.
         """
         run: Callable[..., Any] = self._async.run
         outcome = wait(run(

@@ -265,7 +265,7 @@ class CreateTest(unittest.TestCase):
             Interrupted, "7 bytes", sandbox.commands.run, "yes", timeout=0, max_output_bytes=10 << 20
         )
         self.script(*answers[1:])
-        self.assertTrue(sandbox.commands.run("yes", timeout=0).truncated)
+        self.assertTrue(sandbox.commands.run("yes", timeout=0, max_output_bytes=1 << 20).truncated)
 
     def test_a_sandbox_that_is_ending_interrupts_a_command(self):
         sandbox = self.create()

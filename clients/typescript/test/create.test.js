@@ -239,7 +239,7 @@ test("a gap in the output is an error if more than the default is kept", async (
   const running = commands.run("yes", { timeout: 0, maxOutputBytes: 10 << 20 });
   await assert.rejects(running, { name: "Interrupted", message: /7 bytes/ });
   script(...broken);
-  assert.equal((await commands.run("yes", { timeout: 0 })).truncated, true);
+  assert.equal((await commands.run("yes", { timeout: 0, maxOutputBytes: 1 << 20 })).truncated, true);
 });
 
 test("a sandbox that is ending interrupts a command", async () => {

@@ -35,8 +35,8 @@ class Commands(OneSandbox):
 
     def test_output_is_the_same_with_and_without_a_callback(self):
         pieces = []
-        results = [self.command("cat", stdin="€" * 2_000_000, on_stdout=callback) for callback in (None, pieces.append)]
-        for result in results:
+        for callback in (None, pieces.append):
+            result = self.command("cat", stdin="€" * 2_000_000, on_stdout=callback, max_output_bytes=1 << 20)
             self.assertEqual((result.stdout == "€" * ((1 << 20) // 3), result.truncated), (True, True))
         self.assertTrue("".join(pieces) == "€" * 2_000_000)
 

@@ -117,7 +117,7 @@ class Service:
         has_killed = asked.memory is None and await self._ended_for_memory()
         differences = []
         with suppress(ToolError):  # The image may lack cat.
-            probe = await self._start.commands.run(cpus.READ_WAITS, "/", user=self._start.root)
+            probe = await self._start.commands.run(cpus.READ_WAITS, "/", timeout=60, user=self._start.root)
             has_killed |= asked.memory is None and probe.out_of_memory  # A part of the command may have survived.
             if asked.cpu is None and not asked.native:
                 differences = cpus.starvation(probe.stdout)

@@ -39,7 +39,7 @@ test("all output reaches the callback", async () => {
     timeout: 0,
     onStdout: (text) => (size += text.length),
   });
-  assert.deepEqual([size, result.stdout.length, result.truncated], [5_000_000, 1 << 20, true]);
+  assert.deepEqual([size, result.stdout.length, result.truncated], [5_000_000, 5_000_000, false]);
 });
 
 test("a callback may disconnect", async () => {
@@ -154,7 +154,7 @@ test("a command in the foreground is not a background process", async () => {
 
 test("truncated output begins with a whole character", async () => {
   for (const onStdout of [undefined, () => {}]) {
-    const { stdout, truncated } = await commands.run("yes € | head -n 400000 | tr -d '\\n'", { onStdout });
+    const { stdout, truncated } = await commands.run("yes € | head -n 400000 | tr -d '\\n'", { maxOutputBytes: 1 << 20, onStdout });
     assert.deepEqual([stdout.slice(0, 2), truncated], ["€€", true]);
   }
 });

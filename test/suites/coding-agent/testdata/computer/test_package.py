@@ -43,7 +43,7 @@ class Package(unittest.TestCase):
         result = self.sandbox.commands.run(
             "cat", stdin="x" * 5_000_000, timeout=0, on_stdout=lambda text: pieces.append(len(text))
         )
-        self.assertEqual((sum(pieces), len(result.stdout), result.truncated), (5_000_000, 1 << 20, True))
+        self.assertEqual((sum(pieces), len(result.stdout), result.truncated), (5_000_000, 5_000_000, False))
 
     def test_folder_keeps_modes_and_links(self):
         (self.local / "up/bin").mkdir(parents=True)
