@@ -65,7 +65,8 @@ func (f *Files) Write(path string, content io.Reader, options WriteOptions) erro
 	if err := s.stage(pausing{turn: turn, Reader: content}); err != nil {
 		return err
 	}
-	defer lock(s.path)()
+	unlock, _ := lockShared(s.path) // like cat, it does not fail because of a program's lock
+	defer unlock()
 	if f.User != nil && f.User.AllFiles {
 		_ = s.old.Chown(int(f.User.UID), int(f.User.GID)) // it may be nil, or a mount whose owner cannot change
 	}
@@ -79,7 +80,8 @@ func (f *Files) Append(path string, data []byte, mode *fs.FileMode) (size int64,
 	if err != nil {
 		return 0, err
 	}
-	defer lock(path)()
+	unlock, _ := lockShared(path)
+	defer unlock()
 	if _, err := prepare(path); err != nil {
 		return 0, err
 	}
@@ -103,7 +105,8 @@ func (f *Files) Append(path string, data []byte, mode *fs.FileMode) (size int64,
 	return file.Seek(0, io.SeekEnd)
 }
 
-// Edit writes what change makes of a file's content. No other write comes between.
+// Edit writes what change makes of a file's content. No other write comes between, not even that of another
+// sandbox's tool server.
 func (f *Files) Edit(path string, change func(content []byte) ([]byte, error)) error {
 	editing.Lock()
 	defer editing.Unlock()
@@ -112,7 +115,11 @@ func (f *Files) Edit(path string, change func(content []byte) ([]byte, error)) e
 	if err != nil {
 		return err
 	}
-	defer lock(path)()
+	unlock, locked := lockShared(path)
+	defer unlock()
+	if !locked {
+		return refuse("%s was not changed, because another program has locked it: try again", path)
+	}
 	content, err := readStart(path, maxEdited+1)
 	if err != nil {
 		return err
