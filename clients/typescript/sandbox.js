@@ -5,7 +5,7 @@ import { callSeconds, retry, slackSeconds, within } from "./attempts.js";
 import { allHosts, amount, choicesOf, hostList, hostsIn, mib } from "./choices.js";
 import { CodeContexts, runCode } from "./code.js";
 import { Commands } from "./commands.js";
-import { NotReady } from "./errors.js";
+import { Ended, NotReady } from "./errors.js";
 import { Files } from "./files.js";
 import { fork } from "./fork.js";
 import { Front } from "./front.js";
@@ -34,17 +34,21 @@ const forkOptions = "timeout keepFor endAfter failOnLoss onProgress signal";
 // It is longer than the server's default limit, whose error says more.
 const snapshotSeconds = 900;
 
-/** One sandbox, from create or connect. `await using` releases it. */
+/**
+ * One sandbox, from create or connect. `await using` releases it. A sandbox that is suspended stays so instead, and one
+ * with suspendAtEnd is suspended.
+ */
 export class Sandbox {
   #front;
+  #killed = false;
 
-  /** @private @param {Front} front @param {string} session @param {string} mcpUrl */
-  constructor(front, session, mcpUrl) {
+  /** @private @param {Front} front @param {string} session */
+  constructor(front, session) {
     this.#front = front;
     /** @readonly */
     this.session = session;
-    /** The URL for a framework's own MCP client. @readonly */
-    this.mcpUrl = mcpUrl;
+    /** The URL for a framework's own MCP client. It refuses calls once the sandbox has ended. @readonly */
+    this.mcpUrl = gateway.mustExist(front.url);
     /** @readonly */
     this.commands = new Commands(front.url, this.#front);
     /** @readonly */
@@ -92,8 +96,7 @@ export class Sandbox {
         await discard(front, signal?.aborted || error instanceof NotReady).catch(() => {});
       throw error;
     }
-    // Once the sandbox has ended, a call to the plain URL would create one without these options.
-    return new Sandbox(front, session, hasChoices || failOnLoss ? gateway.mustExist(front.url) : front.url);
+    return new Sandbox(front, session);
   }
 
   /**
@@ -108,7 +111,7 @@ export class Sandbox {
     const ready = await createGroup(members, options, (instance, sandbox) => {
       return frontOf(runtime, session, { ...options, instance, sandbox });
     });
-    const sandboxOf = (/** @type {Front} */ front) => new Sandbox(front, session, gateway.mustExist(front.url));
+    const sandboxOf = (/** @type {Front} */ front) => new Sandbox(front, session);
     return Object.fromEntries(ready.map(({ name, front }) => [name, sandboxOf(front)]));
   }
 
@@ -119,7 +122,7 @@ export class Sandbox {
   static async connect(runtime, session, options = {}) {
     const front = frontOf(runtime, session, tolerated("Sandbox.connect", options, connectOptions));
     await new Acquisition(front, { timeout: options.timeout }).connect(gateway.mustExist(front.url));
-    return new Sandbox(front, session, gateway.mustExist(front.url));
+    return new Sandbox(front, session);
   }
 
   /**
@@ -240,7 +243,7 @@ export class Sandbox {
    */
   async fork(count = 1, options = {}) {
     const forks = await fork(this.#front, count, checked(options, forkOptions));
-    return forks.map(({ front, session }) => new Sandbox(front, session, gateway.mustExist(front.url)));
+    return forks.map(({ front, session }) => new Sandbox(front, session));
   }
 
   /** Describes the sandbox. It does not count as use. */
@@ -292,7 +295,6 @@ export class Sandbox {
     const list = hostList(hosts === null ? [allHosts] : hosts);
     const { claimUID } = await retry(() => front.api("hosts", list));
     front.hosts = { claimUID, ...list };
-    Object.assign(this, { mcpUrl: gateway.mustExist(front.url) }); // It is read-only for programs.
   }
 
   /**
@@ -352,12 +354,18 @@ export class Sandbox {
    */
   async kill(options = {}) {
     const { now } = tolerated("sandbox.kill", options, "now");
+    this.#killed = true;
     await retry(() => (now ? this.#front.api("end", {}) : gateway.release(this.#front)));
     this.#front.forgetToken();
   }
 
-  [Symbol.asyncDispose]() {
-    return this.kill();
+  async [Symbol.asyncDispose]() {
+    if (this.#killed) return this.kill();
+    const info = await retry(() => this.#front.api("info", {})).catch((error) => {
+      if (error instanceof Ended || error.reason === "Unsupported") return {};
+      throw error;
+    });
+    if (info.state !== "Suspended") await (info.suspendAtEnd ? this.suspend() : this.kill());
   }
 }
 

@@ -19,7 +19,8 @@
  * @property {Record<string, string>} [metadata] What list finds the sandbox by.
  * @property {number} [keepFor] As the method of this name.
  * @property {number} [endAfter] As the method of this name.
- * @property {boolean} [suspendAtEnd] Suspends the sandbox where it would otherwise end.
+ * @property {boolean} [suspendAtEnd] Suspends the sandbox where it would otherwise end, so that only kill deletes it.
+ *   Its class must have snapshots or a workspace.
  * @property {string} [image] It replaces the class's image, if the class allows that. So do cpu, memory and disk.
  * @property {number | string} [cpu] A number of cores, or a quantity such as "500m".
  * @property {number | string} [memory] A number of MiB, or a quantity such as "2Gi".

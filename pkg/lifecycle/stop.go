@@ -46,18 +46,6 @@ func SuspensionRefusal(spec *v1alpha1.SandboxSpec) (metav1.StatusReason, string)
 		"its files: use a class with one of them", spec.ClassRef.Name)
 }
 
-// SuspensionUnavailable returns the warning for a new claim whose suspendAtEnd cannot be honoured; nil if it can. The spec may be nil.
-func SuspensionUnavailable(claim *v1alpha1.SandboxClaim, spec *v1alpha1.SandboxSpec) *metav1.Condition {
-	if !claim.Spec.SuspendAtEnd || spec == nil || CanSuspend(spec) {
-		return nil
-	}
-	reason, why := SuspensionRefusal(spec)
-	return &metav1.Condition{
-		Type: v1alpha1.ConditionSuspensionUnavailable, Status: metav1.ConditionTrue, Reason: string(reason),
-		Message: "the sandbox ends instead of being suspended, because " + why,
-	}
-}
-
 // StateOf returns a claim's state, and false if the claim has failed or is ending.
 func StateOf(claim *v1alpha1.SandboxClaim) (v1alpha1.SandboxState, bool) {
 	switch {

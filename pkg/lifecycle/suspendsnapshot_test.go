@@ -39,8 +39,7 @@ func TestSuspensionRefusal_ABrowserSessionIsNeverSaved(t *testing.T) {
 	spec := &v1alpha1.SandboxSpec{Class: v1alpha1.SandboxClassSpec{Snapshots: true}}
 	assert.True(t, CanSuspend(spec))
 	spec.Egress = &v1alpha1.SandboxEgress{Sessions: []v1alpha1.BoundSession{{}}}
-	claim := &v1alpha1.SandboxClaim{Spec: v1alpha1.SandboxClaimSpec{SuspendAtEnd: true}}
-	warning := SuspensionUnavailable(claim, spec)
-	assert.EqualValues(t, v1alpha1.StatusReasonSnapshotsUnavailable, warning.Reason)
-	assert.Contains(t, warning.Message, "browser session")
+	reason, why := SuspensionRefusal(spec)
+	assert.Equal(t, v1alpha1.StatusReasonSnapshotsUnavailable, reason)
+	assert.Contains(t, why, "browser session")
 }

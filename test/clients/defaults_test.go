@@ -3,6 +3,8 @@ package clients
 import (
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/altairalabs/omnia-sandboxes/test/clients/harness"
 )
 
@@ -11,6 +13,7 @@ func withShortTimeoutForMCP(t *testing.T) *harness.Namespace {
 	ns := harness.NewNamespace(t, "--snapshots")
 	ns.Run(`kubectl patch -n $NS sandboxclass my-agent-shell --type=merge -p "$1"`,
 		`{"spec": {"toolServer": {"defaultTimeoutSeconds": 1}}}`)
+	ns.Run(`kubectl patch -n $NS agentruntime my-agent --type=merge -p '{"spec": {"sandbox": {"releaseGrace": "1s"}}}'`)
 	return ns
 }
 
@@ -23,4 +26,16 @@ func TestTypeScript_Defaults(t *testing.T) {
 	t.Parallel()
 	const script = "node --test --test-reporter=spec test/clients/testdata/defaults.test.mjs"
 	runNodeTests(t, withShortTimeoutForMCP(t), script)
+}
+
+func TestSuspendAtEnd_InAClassThatCannotSuspend_IsRefused(t *testing.T) {
+	t.Parallel()
+	const program = `from omnia_sandboxes import Forbidden, Sandbox
+try:
+    Sandbox.create("my-agent", "bob", suspend_at_end=True)
+except Forbidden as refusal:
+    print(refusal)
+print(Sandbox.list("my-agent"))`
+	output := harness.NewNamespace(t).Run(`python3 -c "$1"`, program)
+	assert.Regexp(t, `no snapshots .*: use a class with one of them, or leave out suspendAtEnd\n\[\]$`, output)
 }

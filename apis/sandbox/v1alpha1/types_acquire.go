@@ -143,8 +143,8 @@ type SandboxSettings struct {
 	// metadata holds key-value pairs that you can search for later (at most 64 entries, and 8 KiB in total).
 	// +optional
 	Metadata map[string]string `json:"metadata,omitempty"`
-	// suspendAtEnd suspends the sandbox, instead of deleting it, when it reaches its endAt or becomes idle. If the class has
-	// neither a workspace nor snapshots, the sandbox is deleted anyway, and the claim has the condition SuspensionUnavailable.
+	// suspendAtEnd suspends the sandbox, instead of deleting it, when it reaches its endAt or becomes idle. The class must
+	// have a workspace or snapshots.
 	// +optional
 	SuspendAtEnd bool `json:"suspendAtEnd,omitempty"`
 	// autoResume resumes the suspended sandbox when a request arrives with the sandbox's token.

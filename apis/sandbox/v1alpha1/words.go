@@ -96,7 +96,7 @@ const (
 	// ConditionConnectionsIgnored is true if the AgentRuntime or the ToolRegistry bound a Connection to a role that the class did not offer
 	// when the claim was created. Its reason is RoleNotOffered.
 	ConditionConnectionsIgnored = "ConnectionsIgnored"
-	// ConditionSuspensionUnavailable is true if the acquire asked for suspendAtEnd, and the sandbox cannot be suspended.
+	// ConditionSuspensionUnavailable is true for a claim of 0.6.0 or earlier that has suspendAtEnd, and cannot be suspended.
 	// Its reason is NoWorkspace, or SnapshotsUnavailable if the sandbox has a browser session.
 	ConditionSuspensionUnavailable = "SuspensionUnavailable"
 	// ConditionSuspensionFailed is true if the snapshot for the last suspension has failed. Its reason is the snapshot's.

@@ -7,8 +7,10 @@ import builtins
 import math
 import os
 import uuid
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Coroutine, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any, Protocol, TypeVar
 
@@ -19,7 +21,7 @@ from ._build import BUILD_SECONDS, Build, Template
 from ._client import Client
 from ._code import AsyncCodeContexts, Execution, Result
 from ._commands import MAX_COMMAND_SECONDS, SLACK_SECONDS, AsyncCommands, AsyncPty
-from ._errors import NotReady, SandboxError, wrong_option
+from ._errors import Ended, NotReady, SandboxError, wrong_option
 from ._files import AsyncFiles
 from ._fork import ForkOptions, fork
 from ._group import Group
@@ -32,6 +34,7 @@ from ._snapshots import SNAPSHOT_SECONDS, Snapshot, Take
 from ._transport import mcp
 from ._transport.front import Front, retry
 from ._transport.http import after
+from ._transport.refusals import NoRoute
 from ._transport.wait import check_progress
 
 Self = TypeVar("Self", bound="AsyncSandbox")
@@ -151,8 +154,8 @@ class AsyncSandbox:
                 broken_off = isinstance(error, (asyncio.CancelledError, NotReady))
                 await clean_up(lambda: discard(front, broken_off))
             raise
-        # Once the sandbox has ended, a call to the plain URL would create one without these options.
-        return cls(_Acquired(front, name, _gateway.must_exist(url) if chosen or fail_on_loss else url))
+        # Once the sandbox has ended, a call to the plain URL would create one without its files and options.
+        return cls(_Acquired(front, name, _gateway.must_exist(url)))
 
     @classmethod
     async def create_group(
@@ -397,7 +400,6 @@ class AsyncSandbox:
         listed = _settings.host_list([_settings.ALL_HOSTS] if hosts is None else hosts)
         answer = await self._api("hosts", **listed)
         self._front.hosts = _settings.KnownHosts(answer["claimUID"], listed["allow"])
-        self.mcp_url = _gateway.must_exist(self._front.url)
 
     async def suspend(self) -> None:
         """Ends the sandbox's processes and keeps its files. See Sandbox.suspend."""
@@ -447,13 +449,10 @@ class AsyncSandbox:
 
     async def kill(self, now: bool = False) -> None:
         """Releases the sandbox, which is deleted after a grace period. With now, it ends for good."""
-        try:
-            await self._release(now)
-        except asyncio.CancelledError:
-            await clean_up(lambda: self._release(now, after(CLEANUP_SECONDS)))
-            raise
+        self._front.killed = True
+        await _despite_cancellation(partial(self._release, now))
 
-    async def _release(self, now: bool, deadline: float = math.inf) -> None:
+    async def _release(self, now: bool, deadline: float) -> None:
         if now:
             await retry(lambda: self._front.api("end", {}, deadline=deadline), deadline)
         else:
@@ -465,15 +464,34 @@ class AsyncSandbox:
 
     async def __aexit__(self, kind: object, error: object, traceback: object) -> None:
         if isinstance(error, asyncio.CancelledError):
-            return await clean_up(self.kill)
+            return await clean_up(partial(self._leave, after(CLEANUP_SECONDS)))
         try:
-            await self.kill()
+            await _despite_cancellation(self._leave)
         except SandboxError:
             if error is None:  # A failed release must not hide the block's own error.
                 raise
 
+    async def _leave(self, deadline: float) -> None:
+        """Releases the sandbox, unless it is to be kept. Only the server knows that of one that another has created."""
+        info: Mapping[str, object] = {}
+        if not self._front.killed:
+            with suppress(Ended, NoRoute):
+                info = await retry(lambda: self._front.api("info", {}, deadline=deadline), deadline)
+        if info.get("state") == "Suspended":
+            return
+        await (self.suspend() if info.get("suspendAtEnd") else self._release(False, deadline))
+
     async def _api(self, action: str, **body: object) -> Any:
         return await retry(lambda: self._front.api(action, body))
+
+
+async def _despite_cancellation(action: Callable[[float], Coroutine[Any, Any, None]]) -> None:
+    """Runs an action, which takes its deadline. After a cancellation, it runs it again for a short time."""
+    try:
+        await action(math.inf)
+    except asyncio.CancelledError:
+        await clean_up(lambda: action(after(CLEANUP_SECONDS)))
+        raise
 
 
 def _runtime_front(runtime: str, namespace: str | None, client: Client | None) -> Front:

@@ -14,7 +14,6 @@ from ._build import BUILD_SECONDS, Template
 from ._client import Client
 from ._code import Execution, Result
 from ._commands import MAX_COMMAND_SECONDS, SLACK_SECONDS, AsyncCommands
-from ._errors import SandboxError
 from ._files import FILE_SECONDS, MAX_DOWNLOAD_BYTES, MAX_DOWNLOAD_ENTRIES, MAX_READ_BYTES, AsyncFiles
 from ._transport.front import Front
 from ._handles import CodeContexts, CommandHandle, Pty, Watch, blocking_handle, pieces_of
@@ -31,7 +30,10 @@ from ._snapshots import SNAPSHOT_SECONDS, Snapshot
 
 
 class Sandbox:
-    """One sandbox, from create or connect. Threads may share it. Leaving a with block releases it."""
+    """One sandbox, from create or connect. Threads may share it. Leaving a with block releases it.
+
+    A sandbox that is suspended stays so instead, and one with suspend_at_end is suspended.
+    """
 
     def __init__(self, url: str, session: str, mcp_url: str) -> None:
         self.session = session
@@ -59,7 +61,8 @@ class Sandbox:
         """Gets the session's sandbox, or a new one, and waits up to timeout seconds for it. The default session is a random one.
 
         envs are variables for all its commands, and metadata is what list finds it by. Both are fixed when the sandbox is created.
-        keep_for and end_after are as the methods of these names. With suspend_at_end it is suspended where it would otherwise end.
+        keep_for and end_after are as the methods of these names. With suspend_at_end it is suspended where it would otherwise end,
+        also at the end of a with block, and only kill deletes it. Its class must have snapshots or a workspace.
 
         image, cpu, memory and disk replace the class's, as far as it allows. cpu is a number of cores or a quantity.
         memory and disk are a number of MiB or a quantity such as "2Gi". network=False gives up the class's network.
@@ -242,7 +245,6 @@ class Sandbox:
         hosts have been closed. If it raises an error, the sandbox may have either list.
         """
         wait(self._async.set_hosts(hosts))
-        self.mcp_url = self._async.mcp_url
 
     def suspend(self) -> None:
         """Ends the sandbox's processes. The next command or file call resumes it.
@@ -285,11 +287,7 @@ class Sandbox:
         return self
 
     def __exit__(self, kind: object, error: object, traceback: object) -> None:
-        try:
-            self.kill()
-        except SandboxError:
-            if error is None:  # A failed release must not hide the block's own error.
-                raise
+        wait(self._async.__aexit__(kind, error, traceback))
 
 
 class Commands:

@@ -39,3 +39,40 @@ class Commands(unittest.TestCase):
         ):
             self.command("sleep 600")
         self.assertEqual(raised.exception.reason, "DefaultTimeout")
+
+
+class Ends(unittest.TestCase):
+    def test_mcp_url_creates_no_other_sandbox(self):
+        sandbox = Sandbox.create("my-agent", envs={"A": "b"})
+        sandbox.kill(now=True)
+        call = {"name": "run_command", "arguments": {"command": "true"}}
+        body = json.dumps({"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": call}).encode()
+        headers = {"Content-Type": "application/json", "Accept": "application/json, text/event-stream"}
+        request = urllib.request.Request(sandbox.mcp_url, body, {**headers, **sandbox.mcp_headers()})
+        try:
+            answer = urllib.request.urlopen(request)
+        except urllib.error.HTTPError as refusal:
+            answer = refusal
+        with answer:
+            self.assertIn(b"SandboxEnded", answer.read())
+
+    def test_a_block_leaves_its_sandbox_suspended(self):
+        for session, at_end in (("at-end", True), ("inside", False)):
+            with Sandbox.create("my-agent", session, suspend_at_end=at_end) as sandbox:
+                sandbox.files.write("file", "kept")
+                if not at_end:
+                    sandbox.suspend()
+            self.assertEqual(sandbox.get_info().state, "suspended")
+            self.assertEqual(Sandbox.connect("my-agent", session).files.read("file"), "kept")
+            sandbox.kill(now=True)
+
+    def test_a_later_block_suspends_it_again_unless_it_is_killed(self):
+        Sandbox.create("my-agent", "bob", suspend_at_end=True)
+        with Sandbox.connect("my-agent", "bob") as sandbox:
+            pass
+        self.assertEqual(sandbox.get_info().state, "suspended")
+        with Sandbox.connect("my-agent", "bob") as sandbox:
+            sandbox.kill()
+        with self.assertRaises(Ended):
+            while sandbox.get_info().state == "running":  # during the grace period
+                pass

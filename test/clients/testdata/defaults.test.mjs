@@ -34,3 +34,28 @@ test("only the default timeout is an error", async (t) => {
   defaults.seconds = 0.1;
   await assert.rejects(commands.run("sleep 600"), { name: "CommandStopped", reason: "DefaultTimeout" });
 });
+
+test("mcpUrl creates no other sandbox", async () => {
+  const sandbox = await Sandbox.create("my-agent", { envs: { A: "b" } });
+  await sandbox.kill({ now: true });
+  const params = { name: "run_command", arguments: { command: "true" } };
+  const headers = { "Content-Type": "application/json", Accept: "application/json, text/event-stream" };
+  const response = await fetch(sandbox.mcpUrl, {
+    method: "POST",
+    headers: { ...headers, ...(await sandbox.mcpHeaders()) },
+    body: JSON.stringify({ jsonrpc: "2.0", id: 1, method: "tools/call", params }),
+  });
+  assert.match(await response.text(), /SandboxEnded/);
+});
+
+test("a disposed sandbox stays suspended", async () => {
+  for (const suspendAtEnd of [true, false]) {
+    const sandbox = await Sandbox.create("my-agent", { suspendAtEnd });
+    await sandbox.files.write("file", "kept");
+    if (!suspendAtEnd) await sandbox.suspend();
+    await sandbox[Symbol.asyncDispose]();
+    assert.equal((await sandbox.getInfo()).state, "suspended");
+    assert.equal(await sandbox.files.read("file"), "kept");
+    await sandbox.kill({ now: true });
+  }
+});

@@ -109,6 +109,7 @@ class Front:
         # If it is set, only this start of the tool server serves requests.
         self.boot_id: str | None = None
         self.fail_on_loss = False
+        self.killed = False
         # With fail_on_loss, the other members of its group by name.
         self.others: Mapping[str, Front] = {}
         self._user: str | None = None

@@ -147,10 +147,7 @@ func (a *acquisition) createOnce(ctx context.Context, fresh *sandbox.SandboxClai
 	if with.want != nil {
 		class = &with.want.Class
 	}
-	from.Warnings = []*metav1.Condition{
-		connections.Ignored(class, a.terms.owner, a.req.sandbox),
-		lifecycle.SuspensionUnavailable(claims.Versioned(fresh), with.want),
-	}
+	from.Warnings = []*metav1.Condition{connections.Ignored(class, a.terms.owner, a.req.sandbox)}
 	if ending, known := a.waiters.Endings.Before(fresh); known {
 		from.Disruption = ending.Disruption(claims.Versioned(fresh), class, a.terms.owner.IdleTimeout())
 	}

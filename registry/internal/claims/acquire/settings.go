@@ -25,6 +25,10 @@ func (a *acquisition) applySettings(fresh *sandbox.SandboxClaim, want *v1alpha1.
 	if class.ToolServer == nil && (len(settings.Variables) > 0 || a.req.issueToken) {
 		return claims.NoToolServer(fresh)
 	}
+	if _, why := lifecycle.SuspensionRefusal(want); settings.SuspendAtEnd && why != "" {
+		return refusal.New(v1alpha1.StatusReasonSettingNotPermitted, fresh.Name,
+			"the sandbox could not be suspended at its end, because %s, or leave out suspendAtEnd", why)
+	}
 	for _, reserved := range hostobjects.ReservedVariables(want) {
 		if _, set := settings.Variables[reserved]; set {
 			return refusal.New(v1alpha1.StatusReasonVariableReserved, fresh.Name,
