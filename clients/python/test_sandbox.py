@@ -99,7 +99,7 @@ class SandboxTest(unittest.TestCase):
         with Sandbox.create("agent", "s", "py", "ns", instance="a", mount_role="r", mount_id="i", replaces_session="o", delegation="d") as sandbox:
             self.assertIn("entries", sandbox.call("list_files")["structuredContent"])
         url = "/mcp/ns/agent/s/py?instance=a"
-        self.assertEqual(sandbox.mcp_url, GATEWAY + url)
+        self.assertEqual(sandbox.mcp_url, GATEWAY + url + "&mustExist=true")
         self.assertEqual(sent("url"), [url, url + "&mustExist=true", url])
         self.assertEqual(sent("verb"), ["POST", "POST", "DELETE"])
         for header, value in {"Omnia-Mount-Role": "r", "Omnia-Mount-Id": "i", "Omnia-Replaces-Session": "o", "X-Omnia-Delegation": "d"}.items():

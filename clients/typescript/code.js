@@ -28,8 +28,7 @@ const maxResultBytes = 64 << 20;
  * @property {string} stderr
  * @property {{name: string, value: string, traceback: string}} [error] TimeoutError means that the code was
  *   interrupted, and ContextDied that its variables are gone.
- * @property {boolean} truncated Something is missing: stdout and stderr hold at most the last MiB each, and results
- *   64 MiB.
+ * @property {boolean} truncated Something is missing: stdout, stderr and results hold at most 64 MiB each.
  * @property {string} [notice] What the sandbox has lost since the last call, or which hosts it was refused.
  */
 /**

@@ -44,6 +44,13 @@ export class Forbidden extends SandboxError {
 /** No result arrived. The call may have run in part or in full. */
 export class Interrupted extends SandboxError {
 }
+/** A command was killed at a limit that its call has not chosen. reason is "DefaultTimeout" or "OutputTooLarge". */
+export class CommandStopped extends SandboxError {
+    /** The end of its standard output. */
+    stdout: string;
+    /** The end of its standard error. */
+    stderr: string;
+}
 /** The tool itself reported an error, such as a missing file. */
 export class ToolError extends SandboxError {
     /** The system's name for the cause, such as "ENOENT", if it has one. @type {string | undefined} */

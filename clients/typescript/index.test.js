@@ -73,7 +73,7 @@ scripted("only create may make a sandbox and declare a mount", async () => {
   assert.ok((await created.call("list_files")).structuredContent.entries);
   await created[Symbol.asyncDispose]();
   const url = "/mcp/ns/agent/s/py?instance=a";
-  assert.equal(created.mcpUrl, gateway + url);
+  assert.equal(created.mcpUrl, `${gateway}${url}&mustExist=true`);
   assert.deepEqual(await sent("url"), [url, `${url}&mustExist=true`, url]);
   assert.deepEqual(await sent("verb"), ["POST", "POST", "DELETE"]);
   for (const [header, value] of [["Omnia-Mount-Role", "r"], ["Omnia-Mount-Id", "i"], ["Omnia-Replaces-Session", "o"], ["X-Omnia-Delegation", "d"]]) {

@@ -28,7 +28,7 @@ export async function startPlugin(flags) {
   const given = Object.entries(withoutEmpty(flags)).flatMap(([name, value]) => [`--${name}`, value]);
   const child = await launchPlugin(["mcp", "--listen", "127.0.0.1:0", "--attached", ...given]);
   const stop = () => void child.stdin.destroy();
-  const stderr = new Tail();
+  const stderr = new Tail(1 << 20);
   child.stderr.on("data", (data) => stderr.add(data));
   const endedError = () => {
     const said = stderr.text().trim();

@@ -302,6 +302,7 @@ export class Sandbox {
    * any other those of its workspace. If the snapshot fails, this throws SnapshotFailed, and the sandbox keeps running.
    */
   async suspend() {
+    this.#killed = false;
     let answer;
     do answer = await retry(() => this.#front.api("suspend", {}));
     while (answer.suspending);

@@ -9929,7 +9929,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSettings(ref common.Ref
 					},
 					"suspendAtEnd": {
 						SchemaProps: spec.SchemaProps{
-							Description: "suspendAtEnd suspends the sandbox, instead of deleting it, when it reaches its endAt or becomes idle. If the class has neither a workspace nor snapshots, the sandbox is deleted anyway, and the claim has the condition SuspensionUnavailable.",
+							Description: "suspendAtEnd suspends the sandbox, instead of deleting it, when it reaches its endAt or becomes idle. The class must have a workspace or snapshots.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -12816,7 +12816,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ToolServer(ref common.Referenc
 					},
 					"defaultTimeoutSeconds": {
 						SchemaProps: spec.SchemaProps{
-							Description: "defaultTimeoutSeconds is how long a command may run if its call sets no timeout (1 to 3600). Defaults to 60. Many MCP clients give up after 60 seconds, so a smaller value lets them receive the output.",
+							Description: "defaultTimeoutSeconds is how long a command may run if its MCP call sets no timeout (1 to 3600). Defaults to 60. Many MCP clients give up after 60 seconds, so a smaller value lets them receive the output.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},

@@ -87,7 +87,9 @@ func TestBody_WithAnEscapedOrEncodedCredential_IsMasked(t *testing.T) {
 	for _, form := range []string{url.QueryEscape(secret), `s3cret\/+token`, "bWU6czNjcmV0Lyt0b2tlbg"} {
 		inWorld(t, func(w *world) {
 			w.allow(func(s *rules.Set) { s.Connections[0].Credentials[0].Username = "me" })
-			w.host = func(out http.ResponseWriter, _ *http.Request) { http.Error(out, "bad key "+form, http.StatusUnauthorized) }
+			w.host = func(out http.ResponseWriter, _ *http.Request) {
+				http.Error(out, "bad key "+form, http.StatusUnauthorized)
+			}
 			assert.Equal(w, "401 bad key "+stars(form)+"\n", w.get("https://"+api))
 		})
 	}

@@ -218,6 +218,7 @@ func TestLimits_OfHTTP2AndOfAbandonedDials(t *testing.T) {
 func TestUpload_TheHostAnswersBeforeItsEnd(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.host = func(out http.ResponseWriter, r *http.Request) {
+			out.Header().Set("Content-Type", "application/octet-stream") // in text, the last word gets its own chunk
 			_ = http.NewResponseController(out).Flush()
 			fmt.Fprint(out, r.RequestURI, " ", rest(io.LimitReader(r.Body, 4)))
 		}

@@ -52,6 +52,7 @@ func Connect(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
 		alsoPrepare(&pod.Spec, image, &toolsMount, "--canary="+hostPort(network.ProxyIP, rules.CanaryPort),
 			"--proxy="+hostPort(network.ProxyIP, rules.ProxyPort), "--ca-fingerprint="+egress.CAFingerprint,
 			bundleFlag+v1alpha1.ToolsPath)
+		pod.Spec.InitContainers[0].Image = cmp.Or(network.ToolsImage, image)
 		leadToProxy(pod, s, network)
 	case network.ServerIP != "" && ProbesToolServer(&s.Spec.Class) && !network.OnlyReport: // only an init container could report
 		main := &pod.Spec.Containers[0]

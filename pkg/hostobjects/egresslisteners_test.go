@@ -90,7 +90,8 @@ func TestListeners_TheProxysPolicy_OpensEachRangeOnlyForItsKindOfPort(t *testing
 		return out
 	}
 	tcp := []int{22, 443, 61128}
-	assert.Equal(t, map[string][]int{"0.0.0.0/0": tcp, "2000::/3": tcp, "10.2.0.0/16": tcp}, open(proxyFor(plainTCP)))
+	want := map[string][]int{"0.0.0.0/0": tcp, "2000::/3": tcp, "64:ff9b::/96": tcp, "10.2.0.0/16": tcp}
+	assert.Equal(t, want, open(proxyFor(plainTCP)))
 	both := open(proxyFor(otherTLSPort, plainTCP))
 	assert.Equal(t, []int{8443}, both["10.1.0.0/16"])
 	assert.Equal(t, tcp, both["10.2.0.0/16"])

@@ -1,8 +1,8 @@
 package hostobjects
 
 import (
+	"regexp"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -42,12 +42,16 @@ func hideGPUs(pod *corev1.PodSpec, class *v1alpha1.SandboxClassSpec) {
 	}
 }
 
-// hasGPUs also recognizes a resource that the class lists itself, such as nvidia.com/mig-1g.5gb or
-// volcano.sh/vgpu-number.
+// A class may list a GPU in its own resources, such as nvidia.com/mig-1g.5gb or volcano.sh/vgpu-number.
+var (
+	gpuResource   = regexp.MustCompile(`^nvidia\.com/|gpu`)
+	ofOtherVendor = regexp.MustCompile(`\b(amd|intel)\.com/`)
+)
+
 func hasGPUs(c *corev1.Container, class *v1alpha1.SandboxClassSpec) bool {
 	for name, count := range c.Resources.Limits {
 		onRequest := class.GPUs != nil && name == class.GPUs.Resource
-		byName := strings.HasPrefix(string(name), "nvidia.com/") || strings.Contains(string(name), "gpu")
+		byName := gpuResource.MatchString(string(name)) && !ofOtherVendor.MatchString(string(name))
 		if (onRequest || byName) && !count.IsZero() {
 			return true
 		}

@@ -33,6 +33,7 @@ func TestPod_SeesNoGPUs_UnlessItsClassNamesThem(t *testing.T) {
 	}{
 		"a plain class":           {want: []string{"void"}},
 		"another device":          {limits: limit("example.com/fuse", "1"), want: []string{"void"}},
+		"another vendor's GPU":    {limits: limit("amd.com/gpu", "1"), want: []string{"void"}},
 		"a limit of zero":         {limits: limit("nvidia.com/gpu", "0"), want: []string{"void"}},
 		"none was requested":      {gpus: onRequest, want: []string{"void"}},
 		"one was requested":       {gpus: onRequest, limits: limit(onRequest.Resource, "1")},

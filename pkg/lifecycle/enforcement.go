@@ -44,7 +44,7 @@ func (m AwaitMode) Describe(found canary.Enforcement) string {
 	case found == canary.NotEnforced:
 		return "This cluster does not enforce NetworkPolicy, so it cannot isolate sandboxes: install a network plugin that does."
 	case found == canary.Bypassed:
-		return "Pods in this cluster have a route that NetworkPolicies do not filter, so sandboxes do not start: " +
+		return "Pods in this cluster have a route that NetworkPolicies do not filter, so it cannot isolate sandboxes: " +
 			BypassRemedy + "."
 	}
 	return "It is not known yet when this cluster enforces a NetworkPolicy, so every sandbox waits for that."

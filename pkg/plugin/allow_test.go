@@ -92,9 +92,17 @@ func TestAllow_OneOfSeveralSandboxes_TheOthersGetNothing(t *testing.T) {
 
 func TestAllow_OwnCredentials_ChangesAConnection_OnlyIfAllItsHostsAreNamed(t *testing.T) {
 	w := withClass(t)
-	for _, flags := range []string{"a.example.com b.example.com", "c.example.com --secret s"} {
-		code, said := w.run("allow " + flags)
-		require.Zero(t, code, said)
+	class := w.others[len(w.others)-2].(*v1alpha1.SandboxClass)
+	bindings := &w.runtime.Spec.Sandbox.Connections
+	for name, spec := range map[string]string{
+		"my-agent-two":    `{hosts: [a.example.com, b.example.com]}`,
+		"my-agent-secret": `{hosts: [c.example.com], credentials: [{type: Bearer}]}`,
+	} {
+		c := &v1alpha1.Connection{ObjectMeta: named(name)}
+		require.NoError(t, yaml.UnmarshalStrict([]byte(spec), &c.Spec))
+		class.Spec.Connections = append(class.Spec.Connections, v1alpha1.ClassConnection{Role: name})
+		*bindings = append(*bindings, omniav1alpha1.ConnectionBinding{Role: name, Connection: name})
+		w.others = append(w.others, c)
 	}
 	keeping := func() (hosts []string) {
 		for _, c := range w.connections() {
@@ -114,8 +122,8 @@ func TestAllow_OwnCredentials_ChangesAConnection_OnlyIfAllItsHostsAreNamed(t *te
 		code, said := w.run("allow --own-credentials " + flags)
 		assert.Equal(t, 1, code, flags)
 		assert.Contains(t, said, want)
+		assert.Empty(t, keeping())
 	}
-	assert.Empty(t, keeping())
 
 	code, said := w.run("allow --own-credentials b.example.com a.example.com")
 	require.Zero(t, code, said)

@@ -374,7 +374,7 @@ type SandboxClaimStatus struct {
 	// +k8s:opaqueType
 	LastDisruption *Disruption `json:"lastDisruption,omitempty"`
 	// conditions include Ready, Stalled, and copies of the Sandbox's EgressResolved and IsolationWeakened. A claim
-	// created by acquire can also have ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable. A claim of a
+	// created by acquire can also have ProvenanceVerified and ConnectionsIgnored. A claim of a
 	// class with snapshots can have SuspensionFailed and ResumeFailed.
 	// +optional
 	// +listType=map

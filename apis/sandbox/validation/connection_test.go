@@ -93,6 +93,12 @@ func TestValidateConnection(t *testing.T) {
 	requireSays(t, ValidateConnection(connectionWith(t, `requests: [{paths: [/`+characters(maxConnectionSpec)+`]}]`)), "split the Connection")
 }
 
+func TestValidateConnection_SetsTheVisibleGPUs_IsRefused_UnlessItIsStoredSo(t *testing.T) {
+	c := connectionWith(t, `env: [{name: NVIDIA_VISIBLE_DEVICES, value: all}]`)
+	requireRefused(t, ValidateConnection(c), "spec.env[0].name")
+	require.Empty(t, ValidateConnectionUpdate(c, c))
+}
+
 func TestValidateConnectionUpdate_RefusesOnlyNewErrors(t *testing.T) {
 	requireRefused(t, ValidateConnectionUpdate(connectionWith(t, `hosts: ["*.github.io", b]`), connectionWith(t, `hosts: ["*.github.io"]`)), "spec.hosts[1]")
 }

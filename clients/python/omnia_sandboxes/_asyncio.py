@@ -7,10 +7,9 @@ import builtins
 import math
 import os
 import uuid
-from collections.abc import Callable, Collection, Coroutine, Mapping
+from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
-from functools import partial
 from pathlib import Path
 from typing import Any, Protocol, TypeVar
 
@@ -403,6 +402,7 @@ class AsyncSandbox:
 
     async def suspend(self) -> None:
         """Ends the sandbox's processes and keeps its files. See Sandbox.suspend."""
+        self._front.killed = False
         while (await self._api("suspend")).get("suspending"):
             pass  # The gateway has waited.
         self._front.forget_token()
@@ -450,9 +450,13 @@ class AsyncSandbox:
     async def kill(self, now: bool = False) -> None:
         """Releases the sandbox, which is deleted after a grace period. With now, it ends for good."""
         self._front.killed = True
-        await _despite_cancellation(partial(self._release, now))
+        try:
+            await self._release(now)
+        except asyncio.CancelledError:
+            await clean_up(lambda: self._release(now, after(CLEANUP_SECONDS)))
+            raise
 
-    async def _release(self, now: bool, deadline: float) -> None:
+    async def _release(self, now: bool, deadline: float = math.inf) -> None:
         if now:
             await retry(lambda: self._front.api("end", {}, deadline=deadline), deadline)
         else:
@@ -464,34 +468,41 @@ class AsyncSandbox:
 
     async def __aexit__(self, kind: object, error: object, traceback: object) -> None:
         if isinstance(error, asyncio.CancelledError):
-            return await clean_up(partial(self._leave, after(CLEANUP_SECONDS)))
+            return await clean_up(self._leave)
         try:
-            await _despite_cancellation(self._leave)
+            if not await self._keep():
+                await self.kill()
         except SandboxError:
             if error is None:  # A failed release must not hide the block's own error.
                 raise
 
-    async def _leave(self, deadline: float) -> None:
-        """Releases the sandbox, unless it is to be kept. Only the server knows that of one that another has created."""
-        info: Mapping[str, object] = {}
-        if not self._front.killed:
+    async def _leave(self) -> None:
+        if not await self._keep():
+            await self.kill()
+
+    async def _keep(self) -> bool:
+        """Suspends a sandbox with suspend_at_end at the end of a block, and reports whether the sandbox is suspended.
+
+        It asks the server, because somebody else may have created or suspended the sandbox.
+        """
+        if self._front.killed:
+            return False
+        try:
+            info: Mapping[str, object] = {}
             with suppress(Ended, NoRoute):
-                info = await retry(lambda: self._front.api("info", {}, deadline=deadline), deadline)
-        if info.get("state") == "Suspended":
-            return
-        await (self.suspend() if info.get("suspendAtEnd") else self._release(False, deadline))
+                info = await self._api("info")
+            if info.get("state") == "Suspended":
+                return True
+            if info.get("suspendAtEnd"):
+                await self.suspend()
+                return True
+        except asyncio.CancelledError:
+            await clean_up(self._leave)
+            raise
+        return False
 
     async def _api(self, action: str, **body: object) -> Any:
         return await retry(lambda: self._front.api(action, body))
-
-
-async def _despite_cancellation(action: Callable[[float], Coroutine[Any, Any, None]]) -> None:
-    """Runs an action, which takes its deadline. After a cancellation, it runs it again for a short time."""
-    try:
-        await action(math.inf)
-    except asyncio.CancelledError:
-        await clean_up(lambda: action(after(CLEANUP_SECONDS)))
-        raise
 
 
 def _runtime_front(runtime: str, namespace: str | None, client: Client | None) -> Front:

@@ -54,7 +54,7 @@ class ExecutionError:
 
 @dataclass(frozen=True)
 class Execution:
-    """stdout and stderr hold at most the last MiB each, and results 64 MiB. truncated says that something is missing.
+    """stdout, stderr and results hold at most 64 MiB each. truncated says that something is missing.
 
     notice says which files or processes the sandbox has lost since the last call, or which hosts it was refused.
     """

@@ -14,6 +14,7 @@ from ._build import BUILD_SECONDS, Template
 from ._client import Client
 from ._code import Execution, Result
 from ._commands import MAX_COMMAND_SECONDS, SLACK_SECONDS, AsyncCommands
+from ._errors import SandboxError
 from ._files import FILE_SECONDS, MAX_DOWNLOAD_BYTES, MAX_DOWNLOAD_ENTRIES, MAX_READ_BYTES, AsyncFiles
 from ._transport.front import Front
 from ._handles import CodeContexts, CommandHandle, Pty, Watch, blocking_handle, pieces_of
@@ -287,7 +288,12 @@ class Sandbox:
         return self
 
     def __exit__(self, kind: object, error: object, traceback: object) -> None:
-        wait(self._async.__aexit__(kind, error, traceback))
+        try:
+            if not wait(self._async._keep()):
+                self.kill()
+        except SandboxError:
+            if error is None:  # A failed release must not hide the block's own error.
+                raise
 
 
 class Commands:

@@ -91,7 +91,7 @@ class Cancellation(Case):
         for awaits in (True, False):
             self.script()
             self.assertTrue(anyio.run(main, awaits))
-            self.assertEqual(self.actions(), [RELEASE])
+            self.assertEqual([action for action in self.actions() if action != "info"], [RELEASE])
 
     def test_a_cancelled_block_releases_its_sandbox(self):
         self.check(self.use_in_a_block, {"info": [HANG]}, {RELEASE: 1})
@@ -167,4 +167,4 @@ class Cancellation(Case):
         with suppress(KeyboardInterrupt), Sandbox.create("agent", client=client):
             self.script()
             token.side_effect = itertools.chain([KeyboardInterrupt] * 3, itertools.repeat("secret"))
-        self.assertEqual(self.actions(), [RELEASE])
+        self.assertEqual(self.actions(), ["info", RELEASE])

@@ -257,13 +257,15 @@ class CreateTest(unittest.TestCase):
         self.assertRaisesRegex(SandboxError, "only UTF-8", sandbox.commands.run, "cat", stdin=b"\xff")
         self.assertEqual(self.routes(), ["/api/acquire"])
 
-    def test_a_gap_in_the_output_is_an_error_if_more_than_the_default_is_kept(self):
+    def test_a_gap_in_the_output_is_an_error_unless_only_a_short_end_is_kept(self):
         answers = ok(token="t"), events(START), ok(state="Running"), events({"start": {"pid": 2, "missed": 7}}, END)
         sandbox = self.create()
         self.script(*answers)
         self.assertRaisesRegex(
             Interrupted, "7 bytes", sandbox.commands.run, "yes", timeout=0, max_output_bytes=10 << 20
         )
+        self.script(*answers[1:])
+        self.assertRaisesRegex(Interrupted, "7 bytes", sandbox.commands.run, "yes", timeout=0)
         self.script(*answers[1:])
         self.assertTrue(sandbox.commands.run("yes", timeout=0, max_output_bytes=1 << 20).truncated)
 

@@ -58,8 +58,7 @@ export type Execution = {
         traceback: string;
     } | undefined;
     /**
-     * Something is missing: stdout and stderr hold at most the last MiB each, and results
-     * 64 MiB.
+     * Something is missing: stdout, stderr and results hold at most 64 MiB each.
      */
     truncated: boolean;
     /**

@@ -13,15 +13,16 @@ export class CommandHandle {
     /**
      * @param {any} front @param {number} pid
      * @param {{tag?: string, notice?: string, callbacks?: OutputCallbacks, stream?: AsyncGenerator<any, void>,
-     *   abort?: AbortController, maxOutputBytes?: number}} [options]
+     *   abort?: AbortController, maxOutputBytes?: number, whole?: boolean}} [options]
      */
-    constructor(front: any, pid: number, { tag, notice, callbacks, stream, abort, maxOutputBytes }?: {
+    constructor(front: any, pid: number, { tag, notice, callbacks, stream, abort, maxOutputBytes, whole }?: {
         tag?: string;
         notice?: string;
         callbacks?: OutputCallbacks;
         stream?: AsyncGenerator<any, void>;
         abort?: AbortController;
         maxOutputBytes?: number;
+        whole?: boolean;
     });
     /** @readonly */
     readonly pid: number;

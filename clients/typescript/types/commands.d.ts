@@ -19,8 +19,9 @@ export class Commands {
      */
     run(cmd: string | readonly string[], options: BackgroundOptions): Promise<CommandHandle>;
     /**
-     * Runs a string with the class's shell, or an array without a shell, once. Neither an exit code nor the timeout
-     * throws an error.
+     * Runs a string with the class's shell, or an array without a shell, once. Neither an exit code nor your timeout
+     * throws an error. It throws CommandStopped after 30 minutes unless you give timeout, and after 64 MiB of one stream
+     * unless you give maxOutputBytes.
      * @overload
      * @param {string | readonly string[]} cmd @param {RunOptions & {background?: false}} [options]
      * @returns {Promise<CommandResult>}

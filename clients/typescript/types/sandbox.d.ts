@@ -1,5 +1,8 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-/** One sandbox, from create or connect. `await using` releases it. */
+/**
+ * One sandbox, from create or connect. `await using` releases it. A sandbox that is suspended stays so instead, and one
+ * with suspendAtEnd is suspended.
+ */
 export class Sandbox {
     /**
      * Gets the session's sandbox, or a new one, and waits until it is ready. The default session is a random one.
@@ -83,11 +86,11 @@ export class Sandbox {
         timeout?: number;
         signal?: AbortSignal;
     }): Promise<Proposal>;
-    /** @private @param {Front} front @param {string} session @param {string} mcpUrl */
+    /** @private @param {Front} front @param {string} session */
     private constructor();
     /** @readonly */
     readonly session: string;
-    /** The URL for a framework's own MCP client. @readonly */
+    /** The URL for a framework's own MCP client. It refuses calls once the sandbox has ended. @readonly */
     readonly mcpUrl: string;
     /** @readonly */
     readonly commands: Commands;

@@ -48,7 +48,8 @@ export type Settings = {
      */
     endAfter?: number | undefined;
     /**
-     * Suspends the sandbox where it would otherwise end.
+     * Suspends the sandbox where it would otherwise end, so that only kill deletes it.
+     * Its class must have snapshots or a workspace.
      */
     suspendAtEnd?: boolean | undefined;
     /**
@@ -390,11 +391,11 @@ export type RunOptions = {
      */
     user?: string | undefined;
     /**
-     * How much of the end of each stream the result keeps. The default is 1 MiB.
+     * Keeps only this much of the end of each stream, however long the output is.
      */
     maxOutputBytes?: number | undefined;
     /**
-     * After how many seconds the command is killed. 0 means never. The default is the class's.
+     * After how many seconds the command is killed. 0 means never. The default is 1800.
      */
     timeout?: number | undefined;
     onStdout?: ((text: string) => unknown) | undefined;

@@ -1,5 +1,5 @@
-# What the controllers need besides rbac-apiserver.yaml, to run sandboxes and to report on ToolRegistries. Only the replica that holds the
-# Lease uses these.
+# What the controllers need besides rbac-apiserver.yaml, to run sandboxes and to report on ToolRegistries. Every replica watches the
+# cluster's addresses, and only the one that holds the Lease uses the rest.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

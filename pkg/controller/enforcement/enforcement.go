@@ -82,11 +82,12 @@ func (p *Prober) refresh(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if found == canary.Immediate && p.Finding() == canary.Late { // a gap may show only while the nodes are busy
-		found = canary.Late
+	// A gap may show only while the nodes are busy, so it is remembered. With it, every sandbox checks its routes too.
+	if p.Finding() != canary.Late || found == canary.NotEnforced {
+		p.found.Store(found)
 	}
-	p.found.Store(found)
-	klog.FromContext(ctx).Info("Found out when the cluster enforces NetworkPolicy", "finding", found, "meaning", p.Network.Await.Describe(found))
+	klog.FromContext(ctx).Info("Found out when the cluster enforces NetworkPolicy", "finding", p.Finding(),
+		"meaning", p.Network.Await.Describe(p.Finding()))
 	switch found {
 	case canary.NotEnforced:
 		err = fmt.Errorf("pod %s: %w", hostobjects.ProbeName, canary.ErrReached)

@@ -19,7 +19,7 @@ type Ranges struct {
 
 var (
 	// Public has all public addresses, and the Closed ones among them.
-	Public = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), ssrf.IPv6GlobalUnicast}
+	Public = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), ssrf.IPv6GlobalUnicast, ssrf.IPv6NAT64Prefix}
 	// publicMetadata is a metadata service at a public address: Azure's.
 	publicMetadata = netip.MustParsePrefix("168.63.129.16/32")
 	// neverAllowed are the machine itself, and its link, where clouds have their metadata.
@@ -54,16 +54,32 @@ func (r Ranges) Validate() error {
 	return nil
 }
 
-// Closed gives all ranges that are not public, or denied.
+// Closed gives all ranges that are not public, or denied. Those of IPv4 are also closed behind NAT64, through which a
+// cluster with only IPv6 reaches the other hosts.
 func (r Ranges) Closed() []netip.Prefix {
-	return slices.Concat(ssrf.IPv4DeniedPrefixes, ssrf.IPv6DeniedPrefixes, r.Denied, []netip.Prefix{publicMetadata})
+	closed := slices.Concat(ssrf.IPv4DeniedPrefixes, ssrf.IPv6DeniedPrefixes, r.Denied, []netip.Prefix{publicMetadata})
+	for _, prefix := range closed {
+		if prefix.Addr().Is4() {
+			translated := ssrf.IPv6NAT64Prefix.Addr().As16()
+			copy(translated[12:], prefix.Addr().AsSlice())
+			closed = append(closed, netip.PrefixFrom(netip.AddrFrom16(translated), 96+prefix.Bits()))
+		}
+	}
+	return closed
 }
 
 // Control judges each address as it is dialled, so that no second look-up can give another. The port is a Connection's already.
 func (r Ranges) Control() func(network, address string, _ syscall.RawConn) error {
 	closed := r.Closed() // a range of one family contains no address of the other
-	return ssrf.New(ssrf.WithAnyPort(), ssrf.WithAllowedV4Prefixes(r.Allowed...), ssrf.WithAllowedV6Prefixes(r.Allowed...),
+	check := ssrf.New(ssrf.WithAnyPort(), ssrf.WithAllowedV4Prefixes(r.Allowed...), ssrf.WithAllowedV6Prefixes(r.Allowed...),
 		ssrf.WithDeniedV4Prefixes(slices.Clone(closed)...), ssrf.WithDeniedV6Prefixes(closed...)).Safe
+	return func(network, address string, conn syscall.RawConn) error {
+		if to, err := netip.ParseAddrPort(address); err == nil && ssrf.IPv6NAT64Prefix.Contains(to.Addr()) {
+			embedded := netip.AddrFrom4([4]byte(to.Addr().AsSlice()[12:]))
+			return check("tcp4", netip.AddrPortFrom(embedded, to.Port()).String(), conn)
+		}
+		return check(network, address, conn)
+	}
 }
 
 // IsPublic reports whether a proxy without any flags could dial an address.

@@ -40,7 +40,8 @@ func TestRanges_Control(t *testing.T) {
 	var r Ranges
 	require.NoError(t, errors.Join(AppendRange(&r.Allowed)("10.20.0.0/16"), AppendRange(&r.Denied)("8.8.4.0/24"), AppendRange(&r.Denied)("2600::/16")))
 	for address, allowed := range map[string]bool{
-		"8.8.8.8": true, "10.20.0.1": true, "[2606::1]": true,
+		"8.8.8.8": true, "10.20.0.1": true, "[2606::1]": true, "[64:ff9b::8.8.8.8]": true,
+		"[64:ff9b::8.8.4.4]": false, "[64:ff9b::10.21.0.1]": false, "[64:ff9b::169.254.169.254]": false,
 		"8.8.4.4": false, "[2600::1]": false, "10.21.0.1": false, "169.254.169.254": false, "168.63.129.16": false, "[::ffff:127.0.0.1]": false, "[fd00:ec2::254]": false,
 	} {
 		assert.Equal(t, allowed, r.Control()("tcp4", address+":443", nil) == nil, address)

@@ -46,6 +46,8 @@
           secretKeyRef:
             key: env-0
             name: coder-4k2qz7c3mvx5a-omnia-input
+      - name: NVIDIA_VISIBLE_DEVICES
+        value: void
       image: example.test/agents/coder:1
       imagePullPolicy: IfNotPresent
       name: agent
@@ -88,6 +90,9 @@
     - args:
       - prepare
       - --install=/.omnia
+      env:
+      - name: NVIDIA_VISIBLE_DEVICES
+        value: void
       image: tools:1
       imagePullPolicy: IfNotPresent
       name: prepare

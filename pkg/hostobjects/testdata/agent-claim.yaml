@@ -41,6 +41,8 @@
         value: https://pods.sandbox.omnia:8083
       - name: OMNIA_DELIVERY
         value: Bootstrap
+      - name: NVIDIA_VISIBLE_DEVICES
+        value: void
       image: example.test/agents/coder:1
       imagePullPolicy: IfNotPresent
       name: agent
@@ -77,6 +79,9 @@
     - args:
       - prepare
       - --install=/.omnia
+      env:
+      - name: NVIDIA_VISIBLE_DEVICES
+        value: void
       image: tools:1
       imagePullPolicy: IfNotPresent
       name: prepare

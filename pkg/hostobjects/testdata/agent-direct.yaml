@@ -43,6 +43,8 @@
           secretKeyRef:
             key: env-0
             name: coder-4k2qz7c3mvx5a-omnia-input
+      - name: NVIDIA_VISIBLE_DEVICES
+        value: void
       image: example.test/agents/coder:1
       imagePullPolicy: IfNotPresent
       name: agent

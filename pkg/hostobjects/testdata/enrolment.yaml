@@ -76,6 +76,8 @@
       - name: KUBERNETES_PORT_443_TCP_PROTO
       - name: KUBERNETES_PORT_443_TCP_PORT
       - name: KUBERNETES_PORT_443_TCP_ADDR
+      - name: NVIDIA_VISIBLE_DEVICES
+        value: void
       image: example.test/shell:1
       imagePullPolicy: IfNotPresent
       name: sandbox
@@ -132,6 +134,13 @@
       - --proxy=10.96.0.7:3128
       - --ca-fingerprint=abc=
       - --bundle=/.omnia
+      env:
+      - name: SANDBOX_POD_IPS
+        valueFrom:
+          fieldRef:
+            fieldPath: status.podIPs
+      - name: NVIDIA_VISIBLE_DEVICES
+        value: void
       image: tools:1
       imagePullPolicy: IfNotPresent
       name: prepare

@@ -35,6 +35,10 @@ spec:
     - --canary=10.96.0.5:8084
     - --control-hash=2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b
     env:
+    - name: SANDBOX_POD_IPS
+      valueFrom:
+        fieldRef:
+          fieldPath: status.podIPs
     - name: KUBERNETES_SERVICE_HOST
     - name: KUBERNETES_SERVICE_PORT
     - name: KUBERNETES_SERVICE_PORT_HTTPS
@@ -43,6 +47,8 @@ spec:
     - name: KUBERNETES_PORT_443_TCP_PROTO
     - name: KUBERNETES_PORT_443_TCP_PORT
     - name: KUBERNETES_PORT_443_TCP_ADDR
+    - name: NVIDIA_VISIBLE_DEVICES
+      value: void
     image: example.test/shell:1
     imagePullPolicy: IfNotPresent
     name: sandbox
@@ -102,6 +108,9 @@ spec:
     - add-user
     - --to=/.omnia/etc
     - --report=/dev/termination-log
+    env:
+    - name: NVIDIA_VISIBLE_DEVICES
+      value: void
     image: example.test/shell:1
     imagePullPolicy: IfNotPresent
     name: add-user

@@ -48,6 +48,8 @@ spec:
       valueFrom:
         fieldRef:
           fieldPath: status.hostIPs
+    - name: NVIDIA_VISIBLE_DEVICES
+      value: void
     image: example.test/shell:1
     imagePullPolicy: IfNotPresent
     name: sandbox
@@ -100,6 +102,9 @@ spec:
   - args:
     - prepare
     - --install=/.omnia
+    env:
+    - name: NVIDIA_VISIBLE_DEVICES
+      value: void
     image: tools:2
     imagePullPolicy: IfNotPresent
     name: prepare

@@ -31,6 +31,8 @@ spec:
     - name: KUBERNETES_PORT_443_TCP_PROTO
     - name: KUBERNETES_PORT_443_TCP_PORT
     - name: KUBERNETES_PORT_443_TCP_ADDR
+    - name: NVIDIA_VISIBLE_DEVICES
+      value: void
     image: example.test/shell:1
     imagePullPolicy: IfNotPresent
     name: sandbox

@@ -43,6 +43,8 @@ spec:
     - name: KUBERNETES_PORT_443_TCP_PROTO
     - name: KUBERNETES_PORT_443_TCP_PORT
     - name: KUBERNETES_PORT_443_TCP_ADDR
+    - name: NVIDIA_VISIBLE_DEVICES
+      value: void
     image: example.test/shell:1
     imagePullPolicy: IfNotPresent
     name: sandbox
@@ -85,6 +87,9 @@ spec:
   - args:
     - prepare
     - --install=/.omnia
+    env:
+    - name: NVIDIA_VISIBLE_DEVICES
+      value: void
     image: tools:2
     imagePullPolicy: IfNotPresent
     name: prepare

@@ -39,6 +39,10 @@ spec:
     - --name=mirror.artifacts.svc=10.96.0.8
     - --name=mirror.artifacts.svc.corp.example=10.96.0.8
     env:
+    - name: SANDBOX_POD_IPS
+      valueFrom:
+        fieldRef:
+          fieldPath: status.podIPs
     - name: GIT_SSL_CAINFO
       value: /of/the/class
     - name: TOKEN
@@ -69,6 +73,8 @@ spec:
     - name: KUBERNETES_PORT_443_TCP_PROTO
     - name: KUBERNETES_PORT_443_TCP_PORT
     - name: KUBERNETES_PORT_443_TCP_ADDR
+    - name: NVIDIA_VISIBLE_DEVICES
+      value: void
     image: example.test/shell:1
     imagePullPolicy: IfNotPresent
     name: sandbox
@@ -138,6 +144,13 @@ spec:
     - --proxy=10.96.0.7:3128
     - --ca-fingerprint=abc=
     - --bundle=/.omnia
+    env:
+    - name: SANDBOX_POD_IPS
+      valueFrom:
+        fieldRef:
+          fieldPath: status.podIPs
+    - name: NVIDIA_VISIBLE_DEVICES
+      value: void
     image: tools:1
     imagePullPolicy: IfNotPresent
     name: prepare
@@ -162,6 +175,9 @@ spec:
     - add-user
     - --to=/.omnia/etc
     - --report=/dev/termination-log
+    env:
+    - name: NVIDIA_VISIBLE_DEVICES
+      value: void
     image: example.test/shell:1
     imagePullPolicy: IfNotPresent
     name: add-user

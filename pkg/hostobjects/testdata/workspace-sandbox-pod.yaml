@@ -47,6 +47,8 @@ spec:
     - name: KUBERNETES_PORT_443_TCP_PROTO
     - name: KUBERNETES_PORT_443_TCP_PORT
     - name: KUBERNETES_PORT_443_TCP_ADDR
+    - name: NVIDIA_VISIBLE_DEVICES
+      value: void
     image: example.test/shell:1
     imagePullPolicy: IfNotPresent
     name: sandbox
@@ -105,6 +107,9 @@ spec:
     - --install=/.omnia
     - --volume=/volume
     - --task={"content":"team/my-agents","path":"sandboxes/my-agent-4k2qz7c3mvx5a","copyFrom":"projects/shop","limits":{"files":10,"bytes":1000,"changes":0}}
+    env:
+    - name: NVIDIA_VISIBLE_DEVICES
+      value: void
     image: tools:1
     imagePullPolicy: IfNotPresent
     name: prepare
@@ -131,6 +136,9 @@ spec:
     - add-user
     - --to=/.omnia/etc
     - --report=/dev/termination-log
+    env:
+    - name: NVIDIA_VISIBLE_DEVICES
+      value: void
     image: example.test/shell:1
     imagePullPolicy: IfNotPresent
     name: add-user

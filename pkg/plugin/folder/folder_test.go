@@ -216,3 +216,12 @@ func TestPull_TheProjectRemovesAFile_ItStaysIfGitIgnoresIt(t *testing.T) {
 		assert.Empty(t, c.push().Withdrawn, "the project no longer has them")
 	}
 }
+
+func TestPull_AFolderReplacesAnIgnoredFile_IsAConflict(t *testing.T) {
+	c := checkout{t, t.TempDir()}
+	c.pull("out=mine")
+	c.sh("echo /out >.gitignore")
+	changes, err := c.download("out/a=new").Apply(v1alpha1.ConflictsOverwrite)
+	assert.ErrorIs(t, err, ErrConflicts)
+	assert.Equal(t, []task.Change{{Path: "out/a", Action: task.ActionConflict, Note: "move out out of its way"}}, changes)
+}

@@ -35,6 +35,8 @@ type Pull struct {
 	local, remote map[string]transfer.File
 	staged        map[string]string // where the content of a remote file is
 	skipped       map[string]string // with the reason
+	// kept has the files that the project has removed, and that git ignores.
+	kept []string
 }
 
 // NewPull prepares a pull. Call Discard when it is no longer needed.
@@ -140,6 +142,9 @@ func (p *Pull) Apply(policy v1alpha1.ConflictPolicy) (done []task.Change, err er
 			p.accept(change.Path)
 			done = append(done, change)
 		}
+	}
+	for _, at := range p.kept {
+		p.skipped[at] = "it was removed from the project, but git ignores it, so yours is kept"
 	}
 	for at, note := range p.skipped {
 		done = append(done, task.Change{Path: at, Action: task.ActionSkipped, Note: note})
@@ -249,7 +254,7 @@ func (p *Pull) Changes() (changes []task.Change, err error) {
 			p.accept(at)
 			continue
 		case stays:
-			p.skipped[at] = "it was removed from the project, but git ignores it, so yours is kept"
+			p.kept = append(p.kept, at)
 			p.accept(at)
 			continue
 		case local != base:

@@ -105,8 +105,8 @@ func (f *Files) Append(path string, data []byte, mode *fs.FileMode) (size int64,
 	return file.Seek(0, io.SeekEnd)
 }
 
-// Edit writes what change makes of a file's content. No other write comes between, not even that of another
-// sandbox's tool server.
+// Edit writes what change makes of a file's content. No other write comes between, and lockShared says how far that
+// holds for those of other sandboxes.
 func (f *Files) Edit(path string, change func(content []byte) ([]byte, error)) error {
 	editing.Lock()
 	defer editing.Unlock()

@@ -19,7 +19,7 @@ const (
 	inComputer = `export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH="$ROOT/bin/python"; cd "$TESTDATA/computer"; `
 	// listens begins a script that uses the gateway of kubectl sandbox mcp --listen.
 	listens = `coproc { exec kubectl sandbox mcp -n $NS --listen 127.0.0.1:0; }; trap "kill $!" EXIT
-		for _ in {1..6}; do read -r line <&$COPROC; eval "$line"; done; export no_proxy='*'
+		for _ in {1..7}; do read -r line <&$COPROC; eval "$line"; done; export no_proxy='*'
 		`
 )
 

@@ -22,8 +22,8 @@ type SandboxSettingsApplyConfiguration struct {
 	Variables map[string]string `json:"variables,omitempty"`
 	// metadata holds key-value pairs that you can search for later (at most 64 entries, and 8 KiB in total).
 	Metadata map[string]string `json:"metadata,omitempty"`
-	// suspendAtEnd suspends the sandbox, instead of deleting it, when it reaches its endAt or becomes idle. If the class has
-	// neither a workspace nor snapshots, the sandbox is deleted anyway, and the claim has the condition SuspensionUnavailable.
+	// suspendAtEnd suspends the sandbox, instead of deleting it, when it reaches its endAt or becomes idle. The class must
+	// have a workspace or snapshots.
 	SuspendAtEnd *bool `json:"suspendAtEnd,omitempty"`
 	// autoResume resumes the suspended sandbox when a request arrives with the sandbox's token.
 	AutoResume *bool `json:"autoResume,omitempty"`

@@ -23,7 +23,7 @@ type ToolServerApplyConfiguration struct {
 	// more, its result has the beginning and the end, and the path of a file with the full output. If unset, a result has the last
 	// MiB of each stream, and no file is written.
 	MaxOutputBytes *int32 `json:"maxOutputBytes,omitempty"`
-	// defaultTimeoutSeconds is how long a command may run if its call sets no timeout (1 to 3600). Defaults to 60. Many MCP clients
+	// defaultTimeoutSeconds is how long a command may run if its MCP call sets no timeout (1 to 3600). Defaults to 60. Many MCP clients
 	// give up after 60 seconds, so a smaller value lets them receive the output.
 	DefaultTimeoutSeconds *int32 `json:"defaultTimeoutSeconds,omitempty"`
 	// publicPreviews lets anyone who knows a preview's address open it without a token, unless the acquire sets privatePreviews.

@@ -6,7 +6,9 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"html"
 	"io"
+	"maps"
 	"net/http"
 	"regexp"
 	"slices"
@@ -24,25 +26,49 @@ const (
 )
 
 var (
-	// textual matches the media types of text, and a missing one.
-	textual = regexp.MustCompile(
-		`(?i)^($|text/|message/|application/[^;]*\b(\w*json\w?|xml|yaml|toml|javascript|graphql|urlencoded)\b)`)
-	// unescaped matches the parts of a secret that no format escapes, and that are too long to occur by chance.
-	unescaped = regexp.MustCompile(`[\w.-]{16,}`)
-	// inJSON escapes a secret as those encoders of JSON do that escape the most.
-	inJSON = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `/`, `\/`)
+	// textual matches the media types of text, and a missing one. Several ranges may be those of a text.
+	textual = regexp.MustCompile(`(?i)^($|text/|message/|multipart/byteranges|image/svg|` +
+		`application/[^;]*\b(\w*json\w?|xml|yaml|toml|javascript|graphql|urlencoded)\b)`)
+	// compressed does not match "none" or a character set, which some hosts send and clients ignore.
+	compressed = regexp.MustCompile(`gzip|deflate|\bbr\b|zstd|compress|\bdc[bz]\b`)
+	// ofEncodedBytes matches the headers that no longer hold once a body has been recoded.
+	ofEncodedBytes = regexp.MustCompile(`(?i)content-length|accept-ranges|hash|checksum|digest|md5`)
+
+	// escapes are those of HTML, and of JSON as the common encoders write it.
+	escapes = []func(string) string{
+		html.EscapeString,
+		inJSON("", ""),
+		inJSON(`/`, `\%c`),         // PHP
+		inJSON(`&<>`, `\u%04x`),    // Go
+		inJSON(`&<>='`, `\u%04x`),  // Gson
+		inJSON(`&<>+'"`, `\u%04X`), // .NET
+	}
 )
 
-// Forms returns what to search for in a body, given the secrets as they are stored and sent.
+// inJSON returns an encoder that also escapes some further characters, in this format.
+func inJSON(coded, format string) func(string) string {
+	var pairs []string
+	for _, c := range coded {
+		pairs = append(pairs, string(c), fmt.Sprintf(format, c))
+	}
+	return strings.NewReplacer(append(pairs, `\`, `\\`, `"`, `\"`)...).Replace
+}
+
+// Forms returns what to search for in a body, given the secrets as they are stored and sent. It has no parts of them,
+// which could be a host's name, or the header that all JWTs have in common.
 func Forms(secrets []string) []string {
 	var forms []string
 	for _, secret := range secrets {
-		escaped := inJSON.Replace(secret)
-		forms = append(forms, secret, escaped, strings.ReplaceAll(escaped, `\/`, `/`))
-		forms = append(forms, unescaped.FindAllString(secret, -1)...)
+		if len(secret) < minSecret {
+			continue
+		}
+		forms = append(forms, secret)
+		for _, escape := range escapes {
+			forms = append(forms, escape(secret))
+		}
 	}
 	slices.Sort(forms)
-	return slices.DeleteFunc(slices.Compact(forms), func(form string) bool { return len(form) < minSecret })
+	return slices.Compact(forms)
 }
 
 // Prepare changes a request so that it accepts only the codings that Body can read.
@@ -72,14 +98,11 @@ func IsText(response *http.Response) bool {
 // Coding returns how a response is compressed. It is empty if it is not.
 func Coding(response *http.Response) string {
 	coding := strings.ToLower(strings.Join(response.Header.Values("Content-Encoding"), ", "))
-	// Some hosts write a character set, or "none", which clients take for no compression.
 	if !compressed.MatchString(coding) {
 		return ""
 	}
 	return coding
 }
-
-var compressed = regexp.MustCompile(`gzip|deflate|\bbr\b|zstd|compress|\bdc[bz]\b`)
 
 // Body masks these Forms in a response's body. It fails if the body is compressed in a way that it cannot read.
 func Body(response *http.Response, forms []string) error {
@@ -104,9 +127,7 @@ func Body(response *http.Response, forms []string) error {
 	}
 	response.Body = body{r, response.Body}
 	response.ContentLength = -1
-	for _, name := range []string{"Content-Length", "Content-MD5", "Content-Digest", "Repr-Digest", "Accept-Ranges"} {
-		response.Header.Del(name)
-	}
+	maps.DeleteFunc(response.Header, func(name string, _ []string) bool { return ofEncodedBytes.MatchString(name) })
 	return nil
 }
 

@@ -71,11 +71,18 @@ func TestStream_ThatBreaks_DropsItsUnfinishedWord(t *testing.T) {
 	assert.Equal(t, "a ", string(got))
 }
 
+func TestForms_HasTheSecretAsEncodersWriteIt_AndNoPartOfIt(t *testing.T) {
+	assert.ElementsMatch(t, []string{
+		`p&ss/w+rd=`, `p&amp;ss/w+rd=`, `p&ss\/w+rd=`, `p\u0026ss/w+rd=`, `p\u0026ss/w+rd\u003d`, `p\u0026ss/w\u002Brd=`,
+	}, Forms([]string{`p&ss/w+rd=`, "short"}))
+	assert.Len(t, Forms([]string{"deploy@artifacts.example.com:token"}), 1)
+}
+
 func TestIsText(t *testing.T) {
 	texts := []string{
 		"", "text/html; charset=utf-8", "Application/JSON", "application/problem+json", "application/x-ndjson",
 		"application/x-amz-json-1.1", "application/json-seq", "application/javascript", "application/xml",
-		"application/x-www-form-urlencoded", "message/http",
+		"application/x-www-form-urlencoded", "message/http", "image/svg+xml", "multipart/byteranges; boundary=a",
 	}
 	others := []string{
 		"application/octet-stream", "application/x-git-upload-pack-result", "application/grpc+json", "image/png",

@@ -8,7 +8,9 @@ sandbox = Sandbox.create(sys.argv[1], sys.argv[2])
 actions = {
     "upload": sandbox.files.upload,
     "download": sandbox.files.download,
-    "print": lambda size: sandbox.commands.run(["head", "-c", size, "/dev/zero"], timeout=0, on_stdout=len),
+    "print": lambda size: sandbox.commands.run(
+        ["head", "-c", size, "/dev/zero"], timeout=0, on_stdout=len, max_output_bytes=1 << 20
+    ),
 }
 print(flush=True)
 for line in sys.stdin:

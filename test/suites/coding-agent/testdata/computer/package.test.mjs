@@ -154,7 +154,10 @@ test("a command in the foreground is not a background process", async () => {
 
 test("truncated output begins with a whole character", async () => {
   for (const onStdout of [undefined, () => {}]) {
-    const { stdout, truncated } = await commands.run("yes € | head -n 400000 | tr -d '\\n'", { maxOutputBytes: 1 << 20, onStdout });
+    const { stdout, truncated } = await commands.run("yes € | head -n 400000 | tr -d '\\n'", {
+      maxOutputBytes: 1 << 20,
+      onStdout,
+    });
     assert.deepEqual([stdout.slice(0, 2), truncated], ["€€", true]);
   }
 });
