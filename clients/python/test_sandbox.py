@@ -141,10 +141,10 @@ class SandboxTest(unittest.TestCase):
         self.assertEqual(result, CommandResult("/\nin", "é\n", 3, False, False))
         self.assertEqual(self.command(["echo", "$A"]).stdout, "$A\n")
         self.assertTrue(self.command("sleep 30", timeout=0.1).timed_out)
-        self.assertTrue(self.command("seq 200000").truncated)
+        self.assertTrue(self.command("seq 200000", max_output_bytes=1 << 20).truncated)
 
     def test_the_limit_of_a_class_is_lifted(self):
-        self.assertEqual(len(self.command("seq 200000").stdout), 1 << 20)
+        self.assertEqual(len(self.command("seq 200000", max_output_bytes=1 << 20).stdout), 1 << 20)
 
     @scripted
     def test_losses_are_shown(self):

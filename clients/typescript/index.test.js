@@ -114,11 +114,11 @@ test("commands", async () => {
   assert.deepEqual(result, { stdout: "/\nin", stderr: "é\n", exitCode: 3, timedOut: false, truncated: false });
   assert.equal((await commands.run(["echo", "$A"])).stdout, "$A\n");
   assert.ok((await commands.run("sleep 30", { timeout: 0.1 })).timedOut);
-  assert.ok((await commands.run("seq 200000")).truncated);
+  assert.ok((await commands.run("seq 200000", { maxOutputBytes: 1 << 20 })).truncated);
 });
 
 test("the limit of a class is lifted", async () => {
-  assert.equal((await commands.run("seq 200000")).stdout.length, 1 << 20);
+  assert.equal((await commands.run("seq 200000", { maxOutputBytes: 1 << 20 })).stdout.length, 1 << 20);
 });
 
 scripted("losses are shown", async () => {

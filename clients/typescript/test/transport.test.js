@@ -122,13 +122,18 @@ test("a redirect is not followed", async (t) => {
   assert.deepEqual(paths, [run]);
 });
 
-test("a command's request has its input, and asks for a tail only without a callback", async (t) => {
+test("a command's request has its input, and asks for a tail only with a limit and no callback", async (t) => {
   const { sandbox, bodies } = await serve(t);
   await sandbox.commands.run("cat", { stdin: "é", envs: { PORT: 80, UNSET: undefined }, timeout: null });
+  await sandbox.commands.run("cat", { envs: { PORT: 80 }, maxOutputBytes: 1 << 20 });
   await sandbox.commands.run(["sleep", 1], { timeout: 2, onStderr: () => {} });
-  const shell = { process: { cmd: "", args: ["-c", "cat"], envs: { PORT: "80" } }, tailBytes: 1 << 20 };
+  const shell = { process: { cmd: "", args: ["-c", "cat"], envs: { PORT: "80" } }, timeoutMs: 1_800_000 };
   const direct = { process: { cmd: "sleep", args: ["1"], envs: {} }, timeoutMs: 2000, tailBytes: 0 };
-  assert.deepEqual(bodies.map(String), [`${frame(shell)}é`, `${frame(direct)}`]);
+  assert.deepEqual(bodies.map(String), [
+    `${frame({ ...shell, tailBytes: 0 })}é`,
+    `${frame({ ...shell, tailBytes: 1 << 20 })}`,
+    `${frame(direct)}`,
+  ]);
 });
 
 test("an error is the tool's before the command has started, and an interruption after", async (t) => {
@@ -185,7 +190,7 @@ test("a command is given up two minutes after its timeout", async (t) => {
   await assert.rejects(sandbox.commands.run("x", { timeout: 5, onStdout: expire }), /Interrupted: .*timed out/);
   assert.deepEqual(
     deadlines().map(([, ms]) => ms),
-    [3_720_000, 125_000],
+    [1_920_000, 125_000],
   );
 });
 

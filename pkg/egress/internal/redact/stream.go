@@ -110,11 +110,8 @@ func (s *stream) find(data []byte) (matches []span) {
 			begin = first
 			continue
 		}
-		// The rest of the line is searched too, because that is faster than finding the word's end.
-		if rest := bytes.IndexByte(data[end:], '\n'); rest >= 0 {
-			end += rest
-		} else {
-			end = len(data)
+		for end < len(data) && s.inWord[data[end]] {
+			end++
 		}
 		matches = s.findIn(data, span{begin, end}, matches)
 		begin = end
