@@ -7442,7 +7442,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 							},
 						},
 						SchemaProps: spec.SchemaProps{
-							Description: "conditions include Ready, Stalled, and copies of the Sandbox's EgressResolved and IsolationWeakened. A claim created by acquire can also have ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable. A claim of a class with snapshots can have SuspensionFailed and ResumeFailed.",
+							Description: "conditions include Ready, Stalled, and copies of the Sandbox's EgressResolved and IsolationWeakened. A claim created by acquire can also have ProvenanceVerified and ConnectionsIgnored. A claim of a class with snapshots can have SuspensionFailed and ResumeFailed.",
 							Type:        []string{"array"},
 							Items: &spec.SchemaOrArray{
 								Schema: &spec.Schema{

@@ -95,7 +95,7 @@ type SandboxClaimStatusApplyConfiguration struct {
 	// lastDisruption is the most recent loss of the sandbox's processes or files; unset if there was none.
 	LastDisruption *DisruptionApplyConfiguration `json:"lastDisruption,omitempty"`
 	// conditions include Ready, Stalled, and copies of the Sandbox's EgressResolved and IsolationWeakened. A claim
-	// created by acquire can also have ProvenanceVerified, ConnectionsIgnored and SuspensionUnavailable. A claim of a
+	// created by acquire can also have ProvenanceVerified and ConnectionsIgnored. A claim of a
 	// class with snapshots can have SuspensionFailed and ResumeFailed.
 	Conditions []metav1.ConditionApplyConfiguration `json:"conditions,omitempty"`
 }
