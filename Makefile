@@ -265,6 +265,7 @@ fuzz: ## Send random bodies, Dockerfiles, DNS queries and certificate stores to 
 	go test ./pkg/dockerfile -run='^$$' -fuzz=FuzzConvert -fuzztime=$(or $(FUZZ_TIME),10m)
 	go test ./internal/nameserver -run='^$$' -fuzz=FuzzRespond -fuzztime=$(or $(FUZZ_TIME),10m)
 	go test ./pkg/egress -run='^$$' -fuzz=FuzzOnlyAllowedNames -fuzztime=$(or $(FUZZ_TIME),10m)
+	go test ./pkg/egress/internal/redact -run='^$$' -fuzz=FuzzStream -fuzztime=$(or $(FUZZ_TIME),10m)
 	go test ./pkg/toolserver/internal/systemtrust -run='^$$' -fuzz=FuzzWithout -fuzztime=$(or $(FUZZ_TIME),10m)
 
 .PHONY: test-files
