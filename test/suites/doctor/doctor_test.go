@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/doctor"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 	"github.com/altairalabs/omnia-sandboxes/test/suites/internal/actor"
@@ -57,6 +58,7 @@ func TestDoctor(t *testing.T) {
 		{"a firewall before the server", losesTheServer},
 		{"a private registry, and the remedies", usesAPrivateRegistry},
 		{"nodes that only claim user namespaces", lacksUserNamespaces},
+		{"pods have a route that no policy filters", hasASecondInterface},
 		{"no network plugin enforces policies", lacksEnforcement},
 	} {
 		t.Run(step.name, func(t *testing.T) { step.test(p.In(t)) })
@@ -127,6 +129,23 @@ func losesTheServer(p actor.Person) {
 	changes(p, "service/sandbox-apiserver", "/spec/ports/0/targetPort", "https", "9")
 	p.Sees("FailedDiscoveryCheck", "kubectl get apiservice v1alpha1.sandbox.omnia")
 	consults(p, "--timeout=10s", "^APIService: FailedDiscoveryCheck.*securePort=10250")
+}
+
+// hasASecondInterface adds a plugin to the cluster's CNI configuration. Doctor's sandbox waits in its tool server, and
+// one without the tool server in an init container.
+func hasASecondInterface(p actor.Person) {
+	const plugin, config = "/usr/lib/cni/omnia-test-second-interface", "etc/cni/10-pods.conflist"
+	undoes(p, `sed -i 's/, {"type": "omnia-test[^}]*}//' "$1"/`+config+`; rm `+plugin, p.Info.Dir)
+	p.Does(`cp "$TESTDATA/second-interface.sh" `+plugin+`
+		sed -i '/"portmap"/s/$/, {"type": "omnia-test-second-interface"}/' "$1"/`+config, p.Info.Dir)
+
+	consults(p, "", "^Isolation: .*default route from an address that Kubernetes does not report.*ENABLE_V4_EGRESS")
+
+	require.NoError(p.T, p.LoadSampleImages(p.T.Context()))
+	p.Create(p.T, framework.MakeClass("plain").OnRealNodes().In(p.NS),
+		framework.MakeToolRegistry("tools", p.NS).SandboxOf("shell", v1alpha1.SandboxClassKind, "plain").Obj(),
+		framework.MakeRuntime(actor.RuntimeName, p.NS).ToolRegistry("tools").Obj())
+	p.Sees("169.254.172.5 on v4if0", "kubectl sandbox why -n $NS $1", p.Asks("s"))
 }
 
 func lacksUserNamespaces(p actor.Person) {
