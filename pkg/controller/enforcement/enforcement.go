@@ -93,6 +93,7 @@ func (p *Prober) refresh(ctx context.Context) error {
 		err = fmt.Errorf("pod %s: %w", hostobjects.ProbeName, canary.ErrReached)
 	case canary.Bypassed:
 		err = fmt.Errorf("pod %s: %w", hostobjects.ProbeName, podroutes.ErrUnfiltered)
+	default:
 	}
 	return errors.Join(err, p.publish(ctx))
 }

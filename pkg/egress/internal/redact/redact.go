@@ -162,7 +162,7 @@ func (r *recoder) Read(into []byte) (int, error) {
 		var n int
 		n, r.err = r.plain.Read(into)
 		_, _ = r.encoder.Write(into[:n]) // a bytes.Buffer does not fail
-		if r.err == io.EOF {
+		if errors.Is(r.err, io.EOF) {
 			_ = r.encoder.Close()
 		} else {
 			_ = r.encoder.Flush()
