@@ -18,3 +18,12 @@
     - "python: AsyncSandbox.commands.run.options: removed"
     - "python: AsyncSandbox.commands.run.cmd: added as required"
     - "python: AsyncSandbox.files.read.limits: removed"
+- releases: ["20080774", 8befc828, "37399263"]
+  reason: The default silently cut off the beginning of a command's output. A result now has all of it.
+  changes:
+    - "python: AsyncSandbox.commands.run.max_output_bytes: changed from [by keyword, default 1048576] to [by keyword, default None]"
+    - "python: Commands.run.max_output_bytes: changed from [by keyword, default 1048576] to [by keyword, default None]"
+- releases: ["20080774", 8befc828, "37399263"]
+  reason: The server refuses such a claim instead of warning of it. No page for users has shown this function.
+  changes:
+    - "go: pkg/lifecycle.SuspensionUnavailable: removed"
