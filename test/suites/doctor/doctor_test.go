@@ -144,7 +144,7 @@ func hasASecondInterface(p actor.Person) {
 	require.NoError(p.T, p.LoadSampleImages(p.T.Context()))
 	p.Create(p.T, framework.MakeClass("plain").OnRealNodes().In(p.NS),
 		framework.MakeToolRegistry("tools", p.NS).SandboxOf("shell", v1alpha1.SandboxClassKind, "plain").Obj(),
-		framework.MakeRuntime(actor.RuntimeName, p.NS).ToolRegistry("tools").Obj())
+		framework.MakeRuntime("my-agent", p.NS).ToolRegistry("tools").Obj())
 	p.Sees("169.254.172.5 on v4if0", "kubectl sandbox why -n $NS $1", p.Asks("s"))
 }
 
