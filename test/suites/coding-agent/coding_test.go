@@ -106,7 +106,7 @@ func runsEverydayCommands(c actor.Coder) {
 	assert.Equal(c.T, "0", agent.prints("timeout 20 sh -c 'while pgrep -x sleep; do :; done' >/dev/null; echo $?"))
 
 	assert.Equal(c.T, "sandbox", c.Does("kubectl sandbox run -n $NS -- sh -c 'git init -q . && git status --short && whoami' 2>&1 | tail -1"))
-	assert.Equal(c.T, "1048576", c.Does(agent.Exports()+`PYTHONPATH="$ROOT/bin/python" python3 -Bc "$1"`,
+	assert.Equal(c.T, "1288895", c.Does(agent.Exports()+`PYTHONPATH="$ROOT/bin/python" python3 -Bc "$1"`,
 		"from omnia_sandboxes import *; print(len(Sandbox.connect('my-agent', 's').commands.run('seq 1 200000').stdout))"))
 }
 
