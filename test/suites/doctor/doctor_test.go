@@ -56,9 +56,9 @@ func TestDoctor(t *testing.T) {
 	}{
 		{"a gateway that reaches no sandbox", losesTheGateway},
 		{"a firewall before the server", losesTheServer},
+		{"pods have a route that no policy filters", hasASecondInterface},
 		{"a private registry, and the remedies", usesAPrivateRegistry},
 		{"nodes that only claim user namespaces", lacksUserNamespaces},
-		{"pods have a route that no policy filters", hasASecondInterface},
 		{"no network plugin enforces policies", lacksEnforcement},
 	} {
 		t.Run(step.name, func(t *testing.T) { step.test(p.In(t)) })
