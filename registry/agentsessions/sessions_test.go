@@ -197,6 +197,7 @@ func TestBadInput_NamesItsField(t *testing.T) {
 			"input: {task: " + long + "}": "input.task", `input: {task: "\0"}`: "input.task", "input: {task: a, configMapRef: {name: a}}": "input.task",
 			"input: {env: [{name: OMNIA_API}]}": "input.env[0].name", "input: {env: [{name: A}, {name: A}]}": "input.env[1].name",
 			"input: {env: [{name: " + wrapper.EvidenceVariable + "}]}": "input.env[0].name",
+			"input: {env: [{name: NVIDIA_VISIBLE_DEVICES}]}":           "input.env[0].name",
 			`input: {env: [{name: A, value: "\0"}]}`:                   "input.env[0].value", "input: {env: [{name: A, value: " + long + "}]}": "input.env",
 		},
 		"Agent": {
