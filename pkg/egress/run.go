@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"strconv"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -78,8 +79,19 @@ func (o *Options) Run(ctx context.Context, log *slog.Logger) error {
 
 // within returns the functions that keep to these ranges, and out of the cluster as the latest rules describe it.
 func (p *Proxy) within(ranges rules.Ranges) (DialFunc, LookupFunc) {
+	// A cluster may have thousands of addresses, so the check is built only once for each set of rules.
+	type built struct {
+		set     *rules.Set
+		control func(network, address string, conn syscall.RawConn) error
+	}
+	var latest atomic.Pointer[built]
 	check := func(network, address string, conn syscall.RawConn) error {
-		return ranges.Without(p.rules.get().Cluster).Control()(network, address, conn)
+		set, current := p.rules.get(), latest.Load()
+		if current == nil || current.set != set {
+			current = &built{set, ranges.Without(set.Cluster).Control()}
+			latest.Store(current)
+		}
+		return current.control(network, address, conn)
 	}
 	return (&net.Dialer{Control: check}).DialContext, lookUpWith(check)
 }

@@ -470,8 +470,7 @@ class AsyncSandbox:
         if isinstance(error, asyncio.CancelledError):
             return await clean_up(self._leave)
         try:
-            if not await self._keep():
-                await self.kill()
+            await self._leave()
         except SandboxError:
             if error is None:  # A failed release must not hide the block's own error.
                 raise
