@@ -25,7 +25,8 @@ import (
 
 const usage = `usage: sandbox-tools serve [--addr=:PORT] [--workdir=DIR] [--shell=NAME] [--default-timeout=DURATION]
                            [--max-output-bytes=N] [--max-saved-bytes=N] [--await-variables] [--canary=ADDRESS [--control-hash=HEX]]
-                           [--disk=DIR [--disk-limit=N]] [--full-root [--user=NAME] [--uid=N] [--sudo]]
+                           [--disk=DIR [--disk-limit=N]] [--guard-disk=BYTES:DIR]...
+                           [--full-root [--user=NAME] [--uid=N] [--sudo]]
                            [--snapshots=UID [--snapshot-volume=DIR]... [--await-snapshot]]
                            [--reuse=KEY [--reuse-volume=DIR]...]
                            [--name-server [--name-proxy=ADDRESS] [--name=NAME=IP]... [--name-forward=ADDRESS]...]

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"syscall"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/disklimit"
 	"github.com/altairalabs/omnia-sandboxes/internal/nameserver"
 	"github.com/altairalabs/omnia-sandboxes/internal/podroutes"
 	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
@@ -28,6 +29,13 @@ func serveCommand(flags *flag.FlagSet) func() error {
 	flags.Int64Var(&o.MaxSaved, "max-saved-bytes", toolserver.DefaultMaxSaved, "maximum total size of the files that hold output too large for a result")
 	flags.StringVar(&o.Disk, "disk", "", "mount path of the volume whose use the metrics report")
 	flags.Int64Var(&o.DiskLimit, "disk-limit", 0, "size limit of that volume in bytes, if it is part of a larger disk")
+	flags.IntVar(&o.Services, "services", 1, "with --evaluations, how many sandboxes share the CPU of one sample")
+	flags.Func("guard-disk", "BYTES:DIR: stop writers once a volume holds more, or with / the whole sandbox; may be repeated",
+		func(text string) error {
+			limit, err := disklimit.Parse(text)
+			o.GuardedDisks = append(o.GuardedDisks, limit)
+			return err
+		})
 	flags.StringVar(&o.Canary, "canary", "", "host:port that the pod's NetworkPolicy does not allow; nothing is served while it is reachable")
 	flags.StringVar(&o.ControlHash, "control-hash", "", "SHA-256 of the secret with which the server may shorten that wait")
 	var wait network

@@ -122,7 +122,7 @@ func TestPod_WithAToolServer(t *testing.T) {
 	assert.Equal(t, []corev1.VolumeMount{{Name: "sandbox-tools", MountPath: "/.omnia"}}, prepare.VolumeMounts)
 	assert.Contains(t, main.VolumeMounts, corev1.VolumeMount{Name: "sandbox-tools", MountPath: "/.omnia", ReadOnly: true})
 	assert.Equal(t, []string{"/.omnia/sandbox-tools", "serve", "--addr=:8080", "--workdir=/tmp", "--max-saved-bytes=67108864",
-		"--disk=/tmp", "--disk-limit=536870912"}, main.Command)
+		"--disk=/tmp", "--disk-limit=536870912", "--guard-disk=536870912:/tmp", "--guard-disk=1677721600:/"}, main.Command)
 
 	s.Spec.Class = everything()
 	s.Spec.Class.ToolServer, s.Spec.Class.Readiness = &v1alpha1.ToolServer{Port: "view"}, nil

@@ -101,6 +101,7 @@ func Pod(s *v1alpha1.Sandbox, name string) *corev1.Pod {
 	if s.Spec.Class.ToolServer != nil {
 		pod.Annotations[v1alpha1.AnnotationExec] = "true"
 		describeDisk(&pod.Spec, &s.Spec.Class)
+		guardDisk(&pod.Spec, &s.Spec.Class)
 	}
 	// The pod is the only object with a Sandbox as its owner, because kubectl drain and PodDisruptionBudgets look for the controller of a pod.
 	pod.OwnerReferences = []metav1.OwnerReference{{

@@ -40,6 +40,9 @@ func runToolServer(pod *corev1.PodSpec, spec *v1alpha1.SandboxSpec) {
 	if spec.Group != nil {
 		main.Command = append(main.Command, "--group")
 	}
+	if spec.Group != nil && class.Evaluations {
+		main.Command = append(main.Command, fmt.Sprintf("--services=%d", len(spec.Group.Members)))
+	}
 	tools := class.ToolServer
 	if tools.Shell != "" {
 		main.Command = append(main.Command, "--shell="+literal(tools.Shell))

@@ -194,7 +194,7 @@ func (s *server) report(ctx context.Context, c call, p *process.Job, reader *pro
 			result.Notice = "A process was killed because " + s.memory.Cause()
 		}
 	}
-	result.Notice = s.network.AddRefusals(result.Notice)
+	result.Notice = s.notices.AddTo(result.Notice)
 	c.awaitTurn(len(result.Output))
 	return result, nil
 }

@@ -114,7 +114,7 @@ func (s *server) runCode(ctx context.Context, c call, in codeInput) (*codeResult
 		limit -= clip.EncodedSize(*parts[i])
 		result.Truncated = result.Truncated || len(*parts[i]) < out.written
 	}
-	result.Notice = s.network.AddRefusals(s.template.AddFailure(""))
+	result.Notice = s.notices.AddTo(s.template.AddFailure(""))
 	c.awaitTurn(stdout.written + result.imageBytes)
 	return result, nil
 }

@@ -142,6 +142,6 @@ func (s *server) runCommand(ctx context.Context, c call, in commandInput) (*comm
 	result := &commandResult{ExitCode: exit.Code, TimedOut: exit.TimedOut, OutputMayBeMissing: exit.OutputOpen}
 	result.setOutput(stdout, stderr, limit)
 	result.OutOfMemory, result.Notice = s.memory.Report(exit)
-	result.Notice = s.network.AddRefusals(s.template.AddFailure(result.Notice))
+	result.Notice = s.notices.AddTo(s.template.AddFailure(result.Notice))
 	return result, nil
 }

@@ -3,6 +3,7 @@ package toolserver
 import (
 	"time"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/disklimit"
 	"github.com/altairalabs/omnia-sandboxes/internal/nameserver"
 	"github.com/altairalabs/omnia-sandboxes/internal/volumecheck"
 )
@@ -22,6 +23,10 @@ type Options struct {
 	// Disk and DiskLimit are the Path and the Limit of the metrics.Disk.
 	Disk      string
 	DiskLimit int64
+	// Services is how many sandboxes share the CPU that a sample of an evaluation reserves.
+	Services int
+	// GuardedDisks are the limits that the tool server enforces.
+	GuardedDisks []disklimit.Limit
 	// Canary and ControlHash configure a canary.Gate. Without a canary, the server serves at once.
 	Canary, ControlHash string
 	// Connect takes the place of that gate if it is set. The port stays closed until it has returned nil.

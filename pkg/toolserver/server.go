@@ -33,6 +33,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/cgroup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/front"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/diskguard"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/starvation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/interpreter"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/memory"
@@ -69,6 +70,7 @@ type server struct {
 	processes      *process.Table
 	interpreter    *interpreter.Interpreter
 	network        *network
+	notices        notices
 	snapshots      *snapshot.Service // nil without snapshots
 	template       *template.Current
 	builder        *build.Builder
@@ -174,8 +176,12 @@ func (o Options) serve(ctx context.Context, guard *poduse.Guard) error {
 		process.ReapOrphans()
 		go s.memory.Guard(ctx)
 	}
+	if disk := s.notices.disk; disk != nil {
+		filesystem.SpaceRefusal = disk.Refusal
+		go disk.Run(ctx)
+	}
 	if os.Getpid() == 1 && o.Evaluations {
-		go starvation.Watch(ctx, os.DirFS("/"), recordStarvation)
+		go starvation.Watch(ctx, os.DirFS("/"), max(o.Services, 1), recordStarvation)
 	}
 	go s.metrics.Run(ctx)
 	log.Printf("serving http://%s/mcp in %s", listener.Addr(), s.files.Workdir)
@@ -242,6 +248,7 @@ func newServer(o Options) (*server, error) {
 		calls:          make(chan struct{}, maxCalls),
 		largeMessage:   make(chan struct{}, 1),
 	}
+	s.notices = notices{s.network, diskguard.New(o.GuardedDisks)}
 	runner, image, err := o.defaultRunner(s.variables, s.e2bVariables)
 	if err != nil {
 		return nil, err
@@ -265,6 +272,7 @@ func newServer(o Options) (*server, error) {
 	s.builder = build.New(building, s.template)
 	s.builder.Image = image
 	s.builder.Network = s.network
+	s.builder.Notices = s.notices.AddTo
 	if s.snapshots, err = o.newSnapshots(s.template, s.builder); err != nil {
 		return nil, err
 	}
@@ -360,7 +368,7 @@ func (s *server) fronts(serving context.Context) http.Handler {
 	front.New(front.Config{
 		Runner: s.runner, Processes: s.processes, Interpreter: s.interpreter, Memory: s.memory,
 		Metrics: s.metrics, DefaultTimeout: s.defaultTimeout, Serving: serving,
-		Template: s.template, Network: s.network, SudoUser: s.sudoUser, E2BWorkdir: s.e2bWorkdir,
+		Template: s.template, Notices: s.notices, SudoUser: s.sudoUser, E2BWorkdir: s.e2bWorkdir,
 	}).Register(mux)
 	return mux
 }

@@ -41,14 +41,14 @@ cp "$PROGRAM" /dev/shm/sandbox-tools
 mount --bind "$DISK" /mnt
 mount -t tmpfs tmpfs /tmp
 exec_in_cgroup / prlimit ${NPROC:+--nproc=$NPROC} setpriv --reuid="$ID" --regid="$ID" --clear-groups \
-	env -i PATH=/usr/bin:/bin /dev/shm/sandbox-tools serve --addr=127.0.0.1:0 --workdir=/tmp/work --shell=bash`
+	env -i PATH=/usr/bin:/bin /dev/shm/sandbox-tools serve --addr=127.0.0.1:0 --workdir=/tmp/work --shell=bash "$@"`
 
 func write(t *testing.T, dir, file, text string) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, file), []byte(text), 0o644))
 }
 
 // startContainer runs the tool server as a user that nobody else has. Its folder /mnt is on a disk.
-func startContainer(t *testing.T, limit limits) *sandbox {
+func startContainer(t *testing.T, limit limits, flags ...string) *sandbox {
 	if os.Getuid() != 0 {
 		t.Skip("containers need root")
 	}
@@ -62,7 +62,7 @@ func startContainer(t *testing.T, limit limits) *sandbox {
 		env = append(env, "NPROC="+strconv.Itoa(limit.nproc))
 	}
 
-	cmd := exec.Command("sh", "-ec", enterScript)
+	cmd := exec.Command("sh", append([]string{"-ec", enterScript, "sh"}, flags...)...)
 	cmd.Env = append(env, "PATH="+os.Getenv("PATH"))
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID | syscall.CLONE_NEWNS}
 	address := serve(t, cmd, func() { _ = cmd.Process.Kill() })

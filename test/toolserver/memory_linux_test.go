@@ -43,6 +43,11 @@ func TestMemory_TheLargestCommandIsKilled_AndLearnsWhy(t *testing.T) {
 			assert.True(t, s.run("for i in {1..8}; do "+small+" | read; done; "+greedy).OutOfMemory)
 			s.eventually("test $(grep -l python3 /proc/*/comm | wc -l) = 1")
 		},
+		"thousands of tiny processes": func(t *testing.T, s *sandbox) {
+			got := s.run("for i in $(seq 5000); do sleep 200 & done")
+			assert.Contains(t, got.Notice, namesLimit)
+			assert.Equal(t, result{ExitCode: 137, OutOfMemory: true, Notice: got.Notice}, got)
+		},
 		"start_process": func(t *testing.T, s *sandbox) {
 			started := s.call("start_process", object{"command": greedy})
 			got := s.call("check_process", object{"pid": started.PID, "wait_seconds": 30})
@@ -104,6 +109,13 @@ func TestMemory_ForEvaluations_OnlyTheLargestProcessIsKilled(t *testing.T) {
 	s.run("mkfifo start alive; (read <start; " + greedy + " >alive; sleep 600) &")
 	assert.True(t, s.run("echo >start; cat alive").OutOfMemory, "a background command has lost a process")
 	assert.False(t, s.run("true").OutOfMemory)
+}
+
+func TestMemory_ForEvaluations_ThousandsOfProcesses_EndOnlyTheirCommand(t *testing.T) {
+	s := startFullRoot(t, image{memoryMiB: memoryLimit}, "--evaluations")
+	s.run("sleep 600 & echo $! >/tmp/bystander")
+	assert.True(t, s.run("for i in $(seq 5000); do sleep 200 & done").OutOfMemory)
+	assert.Zero(t, s.run("kill -0 $(cat /tmp/bystander)").ExitCode)
 }
 
 func TestMemory_ForkedWorkers_DoNotMultiplyTheirParentsMemory(t *testing.T) {

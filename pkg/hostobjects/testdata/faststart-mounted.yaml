@@ -32,6 +32,8 @@ spec:
     - --max-saved-bytes=67108864
     - --disk=/tmp
     - --disk-limit=536870912
+    - --guard-disk=536870912:/tmp
+    - --guard-disk=1677721600:/
     - --canary=10.96.0.5:8084
     - --control-hash=2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b
     env:
@@ -69,7 +71,7 @@ spec:
     resources:
       limits:
         cpu: "1"
-        ephemeral-storage: 1600Mi
+        ephemeral-storage: 2112Mi
         memory: 512Mi
       requests:
         ephemeral-storage: "0"
@@ -117,7 +119,7 @@ spec:
     resources:
       limits:
         cpu: "1"
-        ephemeral-storage: 1600Mi
+        ephemeral-storage: 2112Mi
         memory: 512Mi
       requests:
         ephemeral-storage: "0"
@@ -154,7 +156,7 @@ spec:
   terminationGracePeriodSeconds: 10
   volumes:
   - emptyDir:
-      sizeLimit: 512Mi
+      sizeLimit: 1Gi
     name: sandbox-tmp
   - emptyDir:
       sizeLimit: 64Mi

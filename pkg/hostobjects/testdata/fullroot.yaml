@@ -35,6 +35,7 @@ spec:
     - --sudo
     - --disk=/
     - --disk-limit=1140850688
+    - --guard-disk=1140850688:/
     env:
     - name: KUBERNETES_SERVICE_HOST
     - name: KUBERNETES_SERVICE_PORT
@@ -69,7 +70,7 @@ spec:
     resources:
       limits:
         cpu: "1"
-        ephemeral-storage: 1088Mi
+        ephemeral-storage: 1600Mi
         memory: 512Mi
       requests:
         ephemeral-storage: "0"
@@ -111,7 +112,7 @@ spec:
     resources:
       limits:
         cpu: "1"
-        ephemeral-storage: 1088Mi
+        ephemeral-storage: 1600Mi
         memory: 512Mi
       requests:
         ephemeral-storage: "0"

@@ -32,6 +32,8 @@ spec:
     - --shell=bash
     - --max-output-bytes=32768
     - --default-timeout=50s
+    - --guard-disk=536870912:/tmp
+    - --guard-disk=1677721600:/
     env:
     - name: HOME
       value: /home/$$(A)
@@ -64,7 +66,7 @@ spec:
     resources:
       limits:
         cpu: "1"
-        ephemeral-storage: 1600Mi
+        ephemeral-storage: 2112Mi
         memory: 512Mi
       requests:
         ephemeral-storage: "0"
@@ -96,7 +98,7 @@ spec:
     resources:
       limits:
         cpu: "1"
-        ephemeral-storage: 1600Mi
+        ephemeral-storage: 2112Mi
         memory: 512Mi
       requests:
         ephemeral-storage: "0"
@@ -124,7 +126,7 @@ spec:
   terminationGracePeriodSeconds: 10
   volumes:
   - emptyDir:
-      sizeLimit: 512Mi
+      sizeLimit: 1Gi
     name: sandbox-tmp
   - emptyDir:
       sizeLimit: 64Mi

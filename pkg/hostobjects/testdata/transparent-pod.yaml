@@ -32,6 +32,8 @@ spec:
     - --max-saved-bytes=67108864
     - --disk=/tmp
     - --disk-limit=536870912
+    - --guard-disk=536870912:/tmp
+    - --guard-disk=1677721600:/
     - --name-server
     - --cluster-domain=corp.example
     - --name-proxy=10.96.0.7:3128
@@ -94,7 +96,7 @@ spec:
     resources:
       limits:
         cpu: "1"
-        ephemeral-storage: 1600Mi
+        ephemeral-storage: 2112Mi
         memory: 512Mi
       requests:
         ephemeral-storage: "0"
@@ -157,7 +159,7 @@ spec:
     resources:
       limits:
         cpu: "1"
-        ephemeral-storage: 1600Mi
+        ephemeral-storage: 2112Mi
         memory: 512Mi
       requests:
         ephemeral-storage: "0"
@@ -184,7 +186,7 @@ spec:
     resources:
       limits:
         cpu: "1"
-        ephemeral-storage: 1600Mi
+        ephemeral-storage: 2112Mi
         memory: 512Mi
       requests:
         ephemeral-storage: "0"
@@ -220,7 +222,7 @@ spec:
   terminationGracePeriodSeconds: 10
   volumes:
   - emptyDir:
-      sizeLimit: 512Mi
+      sizeLimit: 1Gi
     name: sandbox-tmp
   - emptyDir:
       sizeLimit: 64Mi

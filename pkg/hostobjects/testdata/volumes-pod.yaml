@@ -38,6 +38,8 @@ spec:
     - --data-volume=/$$(cache):rw
     - --disk=/tmp
     - --disk-limit=536870912
+    - --guard-disk=536870912:/tmp
+    - --guard-disk=1677721600:/
     env:
     - name: SANDBOX_CPU_LIMIT_MILLICORES
       value: "1000"
@@ -68,7 +70,7 @@ spec:
     resources:
       limits:
         cpu: "1"
-        ephemeral-storage: 1600Mi
+        ephemeral-storage: 2112Mi
         example.com/gpu: "2"
         memory: 512Mi
       requests:
@@ -125,7 +127,7 @@ spec:
     resources:
       limits:
         cpu: "1"
-        ephemeral-storage: 1600Mi
+        ephemeral-storage: 2112Mi
         memory: 512Mi
       requests:
         ephemeral-storage: "0"
@@ -152,7 +154,7 @@ spec:
     resources:
       limits:
         cpu: "1"
-        ephemeral-storage: 1600Mi
+        ephemeral-storage: 2112Mi
         memory: 512Mi
       requests:
         ephemeral-storage: "0"
@@ -189,7 +191,7 @@ spec:
     operator: Exists
   volumes:
   - emptyDir:
-      sizeLimit: 512Mi
+      sizeLimit: 1Gi
     name: sandbox-tmp
   - emptyDir:
       sizeLimit: 64Mi

@@ -38,6 +38,8 @@ spec:
     - --workdir=/workspace
     - --max-saved-bytes=67108864
     - --disk=/workspace
+    - --guard-disk=536870912:/tmp
+    - --guard-disk=1677721600:/
     env:
     - name: KUBERNETES_SERVICE_HOST
     - name: KUBERNETES_SERVICE_PORT
@@ -68,7 +70,7 @@ spec:
     resources:
       limits:
         cpu: "1"
-        ephemeral-storage: 1600Mi
+        ephemeral-storage: 2112Mi
         memory: 512Mi
       requests:
         ephemeral-storage: "0"
@@ -116,7 +118,7 @@ spec:
     resources:
       limits:
         cpu: "1"
-        ephemeral-storage: 1600Mi
+        ephemeral-storage: 2112Mi
         memory: 512Mi
       requests:
         ephemeral-storage: "0"
@@ -145,7 +147,7 @@ spec:
     resources:
       limits:
         cpu: "1"
-        ephemeral-storage: 1600Mi
+        ephemeral-storage: 2112Mi
         memory: 512Mi
       requests:
         ephemeral-storage: "0"
@@ -179,7 +181,7 @@ spec:
   terminationGracePeriodSeconds: 10
   volumes:
   - emptyDir:
-      sizeLimit: 512Mi
+      sizeLimit: 1Gi
     name: sandbox-tmp
   - emptyDir:
       sizeLimit: 64Mi

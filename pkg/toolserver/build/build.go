@@ -33,6 +33,8 @@ type Builder struct {
 	Image *Image
 	// Network may be nil.
 	Network Network
+	// Notices adds refused hosts and a full disk to a notice. It is set if Network is.
+	Notices func(notice string) string
 
 	serving  context.Context
 	template *template.Current
@@ -52,8 +54,6 @@ type Network interface {
 	InstallCertificates()
 	// RemoveCertificates keeps them out of the files that later stages copy.
 	RemoveCertificates()
-	// AddRefusals adds the hosts that were refused since the last call to a notice, which may be empty.
-	AddRefusals(notice string) string
 }
 
 // upload is an archive for COPY steps. Its file has no name, so no step and no snapshot sees it.
@@ -108,6 +108,7 @@ func (b *Builder) Start(w http.ResponseWriter, r *http.Request) {
 		go b.run(&steps{
 			recipe: recipe, stage: all[recipe.StageIndex], later: all[recipe.StageIndex+1:], image: b.Image,
 			base: b.template.Base, uploads: b.uploads, log: &b.log, settings: b.template.Get(), network: b.Network,
+			notices: b.Notices,
 		})
 	}
 	w.WriteHeader(http.StatusNoContent)

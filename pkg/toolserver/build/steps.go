@@ -41,6 +41,7 @@ type steps struct {
 	later   []*stages.Stage
 	image   *Image  // nil without full root
 	network Network // may be nil
+	notices func(notice string) string
 	base    *process.Runner
 	uploads map[string]*upload
 	log     *buildLog
@@ -91,7 +92,7 @@ func (s *steps) afterStep() {
 	if s.network == nil {
 		return
 	}
-	if notice := s.network.AddRefusals(""); notice != "" {
+	if notice := s.notices(""); notice != "" {
 		line := lineWriter{log: s.log}
 		line.write([]byte(notice + "\n"))
 	}

@@ -84,3 +84,6 @@ func (c Cgroup) CPUTime() time.Duration {
 	}
 	return time.Duration(parseNumber(c.read("cpuacct.usage")))
 }
+
+// Tasks returns the number of the container's threads.
+func (c Cgroup) Tasks() int { return int(parseNumber(c.read("pids.current"))) }

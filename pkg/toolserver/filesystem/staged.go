@@ -81,7 +81,7 @@ func (s *staged) receive(content io.Reader) error {
 	}
 	s.temporary = file.Name()
 	if s.content, err = reopen(file); err == nil {
-		_, err = io.Copy(file, content)
+		_, err = io.Copy(file, whileSpaceLasts{content, file.Name()})
 	}
 	return errors.Join(err, file.Close())
 }

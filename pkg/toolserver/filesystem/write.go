@@ -85,6 +85,9 @@ func (f *Files) Append(path string, data []byte, mode *fs.FileMode) (size int64,
 	if _, err := prepare(path); err != nil {
 		return 0, err
 	}
+	if err := checkSpace(path); err != nil && len(data) > 0 {
+		return 0, err
+	}
 	initialMode := fs.FileMode(0o644)
 	if mode != nil {
 		initialMode = *mode

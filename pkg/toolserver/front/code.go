@@ -80,7 +80,7 @@ func (f *Front) execute(w http.ResponseWriter, r *http.Request) error {
 		out.refuse("UnsupportedLanguage", err)
 	} else if err != nil {
 		out.refuse("InterpreterUnavailable", err)
-	} else if notice := f.addRefusals(f.Template.AddFailure("")); notice != "" {
+	} else if notice := f.addNotices(f.Template.AddFailure("")); notice != "" {
 		out.writeLine(outputLine{interpreter.EventStderr, notice + "\n", time.Now().UnixNano(), notice})
 	}
 	abortIf(f.Serving.Err()) // the code may have failed because of the shutdown

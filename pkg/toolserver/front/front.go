@@ -50,8 +50,8 @@ type Config struct {
 	Metrics     *metrics.Recorder
 	// Template may be nil.
 	Template *template.Current
-	// Network may be nil.
-	Network Network
+	// Notices may be nil.
+	Notices Notices
 	// SudoUser is the name of the user to whom the class gives sudo, if any.
 	SudoUser string
 	// E2BWorkdir, unless it is empty, replaces the Runner's working folder for E2B's SDKs. A template's folder wins.
@@ -61,17 +61,17 @@ type Config struct {
 	Serving        context.Context
 }
 
-// Network knows which hosts a sandbox was refused.
-type Network interface {
-	// AddRefusals adds those that no result has reported to a notice, which may be empty.
-	AddRefusals(notice string) string
+// Notices knows what a result must tell about the sandbox as a whole, such as a full disk.
+type Notices interface {
+	// AddTo adds that to a notice, which may be empty.
+	AddTo(notice string) string
 }
 
-func (c Config) addRefusals(notice string) string {
-	if c.Network == nil {
+func (c Config) addNotices(notice string) string {
+	if c.Notices == nil {
 		return notice
 	}
-	return c.Network.AddRefusals(notice)
+	return c.Notices.AddTo(notice)
 }
 
 // Front serves the routes that Register adds.

@@ -206,13 +206,13 @@ func (f *Front) follow(ctx context.Context, header http.Header, stream *connect.
 		if exit.FilterCut {
 			notice = filterCutNotice
 		}
-		if notice = f.addRefusals(f.Template.AddFailure(notice)); notice != "" {
+		if notice = f.addNotices(f.Template.AddFailure(notice)); notice != "" {
 			_ = send(dataOf(process.Stderr, []byte(notice+"\n"))) // the next send fails too
 		}
 	}
 	end := endOf(exit, exit.OutOfMemory())
 	if !fromE2B(header) {
-		end.Notice = f.addRefusals("")
+		end.Notice = f.addNotices("")
 	}
 	return send(processEvent{End: end})
 }

@@ -122,7 +122,7 @@ func (f *Front) runCommand(ctx context.Context, spec process.Spec, tailBytes int
 	}
 	outOfMemory, notice := f.Memory.Report(exit)
 	end := endOf(exit, outOfMemory)
-	end.Notice = f.addRefusals(f.Template.AddFailure(notice))
+	end.Notice = f.addNotices(f.Template.AddFailure(notice))
 	for stream := range tails {
 		if err := tails[stream].sendTo(events, process.Stream(stream)); err != nil {
 			return err

@@ -234,7 +234,7 @@ func (k *kernel) likelyCause() string {
 	case k.ignoredInterrupt:
 		return "It was killed, because the code did not stop when it was interrupted."
 	case k.exit().Code == killedCode:
-		return "It was killed: by a restart of the context, or by a command."
+		return "It was killed: by a restart of the context, by a command, or for writing to a full disk."
 	}
 	return "It exited or crashed, while running this code or since the previous run."
 }

@@ -16,18 +16,23 @@ const (
 	minPause, maxPause = 2 * time.Millisecond, time.Second
 	// releaseTimeout is how long a killed command may take to release its memory before another one is killed.
 	releaseTimeout = time.Second
+	// fewProcesses is how many processes the margin covers.
+	fewProcesses = 128
+	// countInterval is how long the number of processes is reused, because listing thousands takes milliseconds.
+	countInterval = 25 * time.Millisecond
 )
 
 // Guard kills the largest command whenever the container is about to reach its limit, until ctx ends. At the limit
 // itself, the kernel would kill the whole container, because the kubelet sets memory.oom.group on cgroup v2. A cgroup
 // announces only that it is full, which cached files make it all the time, so Guard has to poll.
 func (w *Watch) Guard(ctx context.Context) {
-	g := guard{lowest: w.cgroup.Unreclaimable()}
+	g := guard{lowest: w.used()}
+	started := process.Starts()
 	for ctx.Err() == nil {
 		if process.Alone() {
 			select {
-			case <-process.Started():
-				g.lowest = w.cgroup.Unreclaimable() // an upload may have filled a memory-backed volume
+			case <-started:
+				g.lowest = w.used() // an upload may have filled a memory-backed volume
 			case <-time.After(maxPause): // for kubectl exec
 				continue
 			case <-ctx.Done():
@@ -35,21 +40,35 @@ func (w *Watch) Guard(ctx context.Context) {
 		}
 		g.limit = w.cgroup.MemoryLimit() // a pod can be resized
 		for until := time.Now().Add(maxPause); time.Now().Before(until); {
-			used := w.cgroup.Unreclaimable()
+			used := w.used()
 			if g.mustKill(used) {
 				w.freeMemory(g)
-				g.lowest = w.cgroup.Unreclaimable()
+				g.lowest = w.used()
 			}
 			time.Sleep(g.pause(used))
 		}
 	}
 }
 
+// used returns the memory that counts against the limit. A command that starts thousands of small processes fills it
+// mostly with the kernel's own memory, which cgroup v1 does not show.
+func (w *Watch) used() int64 {
+	used := w.cgroup.Unreclaimable()
+	if tasks := w.cgroup.Tasks(); used == 0 || tasks > 0 && tasks <= fewProcesses {
+		return used
+	}
+	if time.Since(w.countedAt) >= countInterval {
+		w.processes = process.Count()
+		w.countedAt = time.Now()
+	}
+	return used + int64(max(w.processes-fewProcesses, 0))*process.Overhead
+}
+
 // freeMemory repeats the kill of a single process until the whole margin is free. One small process may free so little
 // that the guard would be left with no margin for the next.
 func (w *Watch) freeMemory(g guard) {
 	for w.killLargest() && w.SingleProcess {
-		if w.cgroup.Unreclaimable() <= g.limit-g.margin() {
+		if w.used() <= g.limit-g.margin() {
 			return
 		}
 	}
@@ -61,15 +80,19 @@ func (w *Watch) killLargest() bool {
 	if w.SingleProcess {
 		findVictim = process.LargestProcess
 	}
+	resume := process.PauseSwarm()
 	victim := findVictim()
 	if victim == nil {
+		resume()
 		return false
 	}
 	w.guardKills.Add(1)
 	victim.KillForMemory()
+	resume()
 	for until := time.Now().Add(releaseTimeout); !victim.Ended() && time.Now().Before(until); {
 		time.Sleep(minPause)
 	}
+	w.countedAt = time.Time{}
 	return true
 }
 

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/cgroup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
@@ -21,6 +22,9 @@ type Watch struct {
 	cgroup cgroup.Cgroup
 	// guardKills counts the commands that Guard has killed.
 	guardKills atomic.Int64
+	// processes is how many Guard found at countedAt.
+	processes int
+	countedAt time.Time
 
 	mu sync.Mutex
 	// These are the counts that Report has seen.

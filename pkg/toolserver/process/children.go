@@ -19,12 +19,18 @@ var children = struct {
 	byPID map[int]*Process
 	// orphans is true if this process reaps other children too.
 	orphans bool
+	// observers are the channels of Starts.
+	observers []chan struct{}
 }{byPID: map[int]*Process{}}
 
-var started = make(chan struct{}, 1)
-
-// Started delivers a value to one receiver after a command has started.
-func Started() <-chan struct{} { return started }
+// Starts returns a new channel, which has a value once a command has started since the last receive.
+func Starts() <-chan struct{} {
+	started := make(chan struct{}, 1)
+	children.Lock()
+	defer children.Unlock()
+	children.observers = append(children.observers, started)
+	return started
+}
 
 // start starts the command in a new session, which leaves it no terminal to wait at unless it is given one. With
 // NotLeader or the Runner's SharesSession, it only gets a new group.
@@ -54,14 +60,8 @@ func (p *Process) start(spec Spec) error {
 		return processLimitError()
 	case errors.Is(err, syscall.E2BIG):
 		return explainTooLong(cmd, err)
-	case err != nil:
-		return err
 	}
-	select {
-	case started <- struct{}{}:
-	default:
-	}
-	return nil
+	return err
 }
 
 // giveFilesToUser makes a command's user the owner of its pipes or its terminal. Otherwise it could use them, but not
@@ -103,6 +103,12 @@ func (p *Process) startListed(cmd *exec.Cmd, notLeader bool) error {
 	p.PID = cmd.Process.Pid
 	p.group = cmp.Or(cmd.SysProcAttr.Pgid, p.PID)
 	children.byPID[p.PID] = p
+	for _, observer := range children.observers {
+		select {
+		case observer <- struct{}{}:
+		default:
+		}
+	}
 	_ = cmd.Process.Release() // it only closes a file descriptor
 	return nil
 }

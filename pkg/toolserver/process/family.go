@@ -8,8 +8,15 @@ import (
 	"syscall"
 )
 
-// maxKillRounds bounds the chase of processes that fork as fast as they are killed.
-const maxKillRounds = 100
+const (
+	// maxKillRounds bounds the chase of processes that fork as fast as they are killed.
+	maxKillRounds = 100
+	// Overhead is the memory that a process counts for beside its own. About half of it is what the kernel needs for a
+	// small process. The rest is for the processes that a command starts before the guard has counted them.
+	Overhead = 192 << 10
+	// swarm is the number of processes beyond which listing them takes a dangerous time.
+	swarm = 500
+)
 
 // mark identifies the descendants of one command; zero if it could not be set. A daemon leaves its parent and its
 // session, and may overwrite its environment, and a sandbox may create no cgroup. So the mark is the value of a
@@ -140,14 +147,19 @@ func largest(size func(entry) int) (found *Family, total int) {
 // LargestInMemory returns the command whose processes have the most memory that cannot be reclaimed; nil if there is
 // none.
 func LargestInMemory() *Family {
-	family, _ := largest(residentKiB)
+	family, _ := largest(func(e entry) int { return residentKiB(e) + Overhead>>10 })
 	return family
 }
 
-// LargestProcess is LargestInMemory for a single process, so the rest of its command survives KillForMemory.
+// LargestProcess is LargestInMemory for a single process, so the rest of its command survives KillForMemory. The
+// exception is a command with so many processes that it could start new ones faster than they are killed one by one.
 func LargestProcess() (found *Family) {
 	most := 0
 	for _, family := range families() {
+		if size := len(family.members) * Overhead >> 10; len(family.members) > swarm && size > most {
+			found = family
+			most = size
+		}
 		for _, member := range family.members {
 			if size := residentKiB(member); size > most {
 				found = &Family{members: []entry{member}, whole: family}
@@ -167,13 +179,22 @@ func (f *Family) KillForMemory() {
 		}
 	}
 	children.Unlock()
-	// Parents go first, or a shell would run its next command.
-	for _, member := range f.parentsFirst() {
-		_ = syscall.Kill(member.pid, syscall.SIGKILL) // it may have ended
-	}
+	f.killMembers()
 	if f.whole == nil {
 		killFamily(f.leader(), f.mark) // the guard does its own waiting
 	}
+}
+
+// killMembers kills parents first, or a shell would run its next command.
+func (f *Family) killMembers() {
+	for _, member := range f.parentsFirst() {
+		_ = syscall.Kill(member.pid, syscall.SIGKILL) // it may have ended
+	}
+}
+
+// first returns the member with the lowest PID.
+func (f *Family) first() entry {
+	return slices.MinFunc(f.members, func(a, b entry) int { return cmp.Compare(a.pid, b.pid) })
 }
 
 func (f *Family) parentsFirst() []entry {

@@ -76,6 +76,19 @@ func (f *Frozen) Thaw() {
 	starting.Unlock()
 }
 
+// PauseSwarm stops all other processes in one step if there are very many, because a command could start more of them
+// faster than they are listed. Unlike Thaw, resume also continues those that were stopped before.
+func PauseSwarm() (resume func()) {
+	if os.Getpid() != 1 || Count() <= swarm || !starting.TryRLock() { // they may be frozen already
+		return func() {}
+	}
+	_ = syscall.Kill(-1, syscall.SIGSTOP) // all may have ended
+	return func() {
+		_ = syscall.Kill(-1, syscall.SIGCONT)
+		starting.RUnlock()
+	}
+}
+
 // KillAll kills all other processes of the sandbox in one step, so that none escapes by forking. It does nothing unless
 // this process is PID 1.
 func KillAll() {

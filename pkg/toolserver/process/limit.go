@@ -1,11 +1,9 @@
 package process
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"runtime"
-	"slices"
 	"sync"
 )
 
@@ -51,7 +49,7 @@ func processLimitError() error {
 	if family == nil {
 		return fmt.Errorf("%w: stop a background process, or wait for a command to end", ErrProcessLimit)
 	}
-	first := slices.MinFunc(family.members, func(a, b entry) int { return cmp.Compare(a.pid, b.pid) })
+	first := family.first()
 	offenders.Lock()
 	defer offenders.Unlock()
 	pid, named := offenders.pids[family.familyID]

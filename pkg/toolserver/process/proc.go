@@ -45,8 +45,11 @@ func IsOwnedBy(pid int, uid uint32) bool {
 	return syscall.Stat("/proc/"+strconv.Itoa(pid), &info) == nil && info.Uid == uid
 }
 
+// Count returns the number of other processes.
+func Count() int { return len(otherPIDs()) }
+
 // Alone reports whether there is no process but this one.
-func Alone() bool { return len(otherPIDs()) == 0 }
+func Alone() bool { return Count() == 0 }
 
 // listing keeps many commands that are killed or refused at once from taking a thread each.
 var listing struct {

@@ -93,16 +93,10 @@ func TestRequestedSize_HoldsAsFullRoot(t *testing.T) {
 	p.attempted(strings.Contains(fmt.Sprint(allocate(little)), "exit code 137"), "128Mi with a limit of 64Mi: killed")
 	p.controlled(allocate(large) == nil, "with a limit of 256Mi: used")
 
-	p = prove(t, "size: full root is evicted when its image's folders hold more than the disk that was requested")
-	for _, s := range []*sandbox{large, small} {
-		v := s.try([]string{"fill", "/bin", "80Mi"})[0]
-		require.True(t, v.Succeeded, v.Said)
-	}
-	history := w.Record(t, w.namespace)
-	lost := history.First(t, framework.PodTimeout, small.claim.Name, "is Pending", framework.InPhase(v1alpha1.PhasePending))
-	w.evicted(small)
-	p.attempted(true, "80Mi with a disk of 64Mi: %s", framework.Message(lost.Claim))
-	p.controlled(w.podOf(large.claim).UID == large.pod.UID, "with a disk of 1Gi, its pod still runs")
+	p = prove(t, "size: full root cannot write much more than the disk that was requested")
+	_, err := w.Shell(t.Context(), small.pod, "/", "cat /dev/zero >/bin/large")
+	p.attempted(strings.Contains(fmt.Sprint(err), "exit code 137"), "endless output with a disk of 64Mi: killed")
+	p.allowed("80Mi with a disk of 1Gi", large.try([]string{"fill", "/bin", "80Mi"})[0])
 }
 
 func TestNoNetwork_NothingOfItsClassIsReached(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
@@ -32,18 +33,28 @@ func OfLayer(path string, enough int64) *int64 {
 
 func measure(path string, since time.Time, enough int64) *int64 {
 	w := walk{since: since, enough: enough}
-	if unix.Stat(path, &w.root) != nil {
+	if !w.run(path) {
 		return nil
 	}
-	w.addContent(path)
-	return new(w.total)
+	return new(w.Used)
 }
 
 // walk adds up what is on the device of root, and has changed since a time.
 type walk struct {
-	root          unix.Stat_t
-	since         time.Time
-	total, enough int64
+	Survey
+	root    unix.Stat_t
+	since   time.Time
+	enough  int64
+	without []string
+}
+
+// run reports whether the folder exists.
+func (w *walk) run(path string) bool {
+	if unix.Stat(path, &w.root) != nil {
+		return false
+	}
+	w.addContent(path)
+	return true
 }
 
 // addContent adds the space that a folder's content takes. It leaves out what it cannot read. Unlike
@@ -54,7 +65,7 @@ func (w *walk) addContent(path string) {
 		return
 	}
 	defer func() { _ = folder.Close() }()
-	for err == nil && w.total <= w.enough {
+	for err == nil && w.Used <= w.enough {
 		var names []string
 		names, err = folder.Readdirnames(256)
 		for _, name := range names {
@@ -74,9 +85,14 @@ func (w *walk) add(path string) {
 	}
 	size := stat.Blocks * blockSize
 	if isFolder {
-		w.total += size
-		w.addContent(path)
+		if !slices.Contains(w.without, path) {
+			w.Used += size
+			w.addContent(path)
+		}
 		return
 	}
-	w.total += size / max(int64(stat.Nlink), 1) // each hard link counts for its share
+	if size >= LargeBytes && stat.Mode&unix.S_IFMT == unix.S_IFREG {
+		w.Large = append(w.Large, File{Path: path, Inode: stat.Ino, Bytes: size})
+	}
+	w.Used += size / max(int64(stat.Nlink), 1) // each hard link counts for its share
 }

@@ -12,9 +12,13 @@ func overlayCreated(path string) (_ time.Time, known bool) {
 	if unix.Statfs(path, &fileSystem) != nil || fileSystem.Type != unix.OVERLAYFS_SUPER_MAGIC {
 		return time.Time{}, false
 	}
-	var root unix.Statx_t
-	if unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_BTIME, &root) != nil || root.Mask&unix.STATX_BTIME == 0 {
+	return createdAt(path)
+}
+
+func createdAt(path string) (_ time.Time, known bool) {
+	var stat unix.Statx_t
+	if unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_BTIME, &stat) != nil || stat.Mask&unix.STATX_BTIME == 0 {
 		return time.Time{}, false
 	}
-	return time.Unix(root.Btime.Sec, int64(root.Btime.Nsec)), true
+	return time.Unix(stat.Btime.Sec, int64(stat.Btime.Nsec)), true
 }

@@ -32,12 +32,15 @@ type reading struct {
 	waits map[string]time.Duration
 	// used is the sandbox's CPU time. busy and idle are those of the node's CPUs on which it may run.
 	used, busy, idle time.Duration
+	at               time.Time
 }
 
 // Watch calls report whenever a starved sandbox has waited for longer, until ctx ends. root has /proc and /sys.
-func Watch(ctx context.Context, root fs.FS, report func(waited, used time.Duration)) {
+// services is the number of sandboxes that share the CPU of one sample.
+func Watch(ctx context.Context, root fs.FS, services int, report func(waited, used time.Duration)) {
 	own := cgroup.Open(root)
 	last := read(root, own)
+	last.at = time.Now()
 	var waited time.Duration
 	for ticks := time.Tick(interval); ; {
 		select {
@@ -46,7 +49,8 @@ func Watch(ctx context.Context, root fs.FS, report func(waited, used time.Durati
 			return
 		}
 		now := read(root, own)
-		wait := now.waitSince(last)
+		now.at = time.Now()
+		wait := now.waitSince(last, services)
 		waited += wait
 		last = now
 		if wait > 0 && isStarved(waited, now.used) {
@@ -59,8 +63,9 @@ func isStarved(waited, used time.Duration) bool {
 	return waited >= leastWait && float64(waited) >= leastShare*float64(used)
 }
 
-// waitSince returns the part of the threads' waits that others have caused. It cannot exceed their CPU time.
-func (r reading) waitSince(last reading) time.Duration {
+// waitSince returns the part of the threads' waits that others have caused. It cannot exceed their CPU time. A sandbox
+// that has had its share of the sample's CPU is not starved, however many threads it runs.
+func (r reading) waitSince(last reading, services int) time.Duration {
 	busy := r.busy - last.busy
 	if float64(busy) < busyShare*float64(busy+r.idle-last.idle) {
 		return 0
@@ -69,8 +74,10 @@ func (r reading) waitSince(last reading) time.Duration {
 	for thread, wait := range r.waits {
 		waited += max(wait-last.waits[thread], 0) // a new thread may have the ID of an earlier one
 	}
-	ofOthers := busy - (r.used - last.used)
-	return max(min(waited, ofOthers), 0)
+	used := r.used - last.used
+	ofOthers := busy - used
+	shortOfShare := r.at.Sub(last.at)/time.Duration(services) - used
+	return max(min(waited, ofOthers, shortOfShare), 0)
 }
 
 func read(root fs.FS, own cgroup.Cgroup) reading {

@@ -18,12 +18,14 @@ func TestWaitSince_CountsOnlyWhatOthersCauseOnBusyCPUs(t *testing.T) {
 	for name, tt := range map[string]struct{ waited, used, busy, idle, want time.Duration }{
 		"a busy node":                  {waited: 450 * ms, used: 50 * ms, busy: time.Second, want: 450 * ms},
 		"its own threads fill it":      {waited: 3000 * ms, used: time.Second, busy: time.Second},
-		"its own threads, and others":  {waited: 3000 * ms, used: 900 * ms, busy: time.Second, want: 100 * ms},
+		"its own threads, and others":  {waited: 3000 * ms, used: 400 * ms, busy: time.Second, want: 100 * ms},
+		"it has a whole CPU":           {waited: 3000 * ms, used: 500 * ms, busy: time.Second},
 		"two threads that share a CPU": {waited: 400 * ms, used: 500 * ms, busy: 800 * ms, idle: 200 * ms},
 	} {
 		waits := map[string]time.Duration{"old": time.Second + tt.waited/2, "new": tt.waited / 2}
-		now := reading{waits: waits, used: tt.used, busy: tt.busy, idle: tt.idle}
-		assert.Equal(t, tt.want, now.waitSince(last), name)
+		now := reading{waits: waits, used: tt.used, busy: tt.busy, idle: tt.idle, at: last.at.Add(interval)}
+		assert.Equal(t, tt.want, now.waitSince(last, 1), name)
+		assert.Zero(t, now.waitSince(last, 10), "it has had a tenth of a CPU")
 	}
 }
 
