@@ -134,9 +134,17 @@ func WithSettings(class *v1alpha1.SandboxClassSpec, settings v1alpha1.SandboxSet
 	return &out
 }
 
-// reserved returns a copy that requests all of each size that the settings name.
+// leastSharedCPU is the least that a member of a group requests, in millicores, unless its class requests less.
+const leastSharedCPU = 50
+
+// reserved returns a copy that requests all of each size that the settings name. The class's CPU request is for one
+// sample, so the members of a group share it.
 func reserved(of corev1.ResourceRequirements, settings v1alpha1.SandboxSettings) corev1.ResourceRequirements {
 	out := *of.DeepCopy()
+	if whole := out.Requests.Cpu().MilliValue(); settings.Group != nil && whole > leastSharedCPU {
+		share := max(whole/int64(max(len(settings.Group.Members), 1)), leastSharedCPU)
+		out.Requests[corev1.ResourceCPU] = *resource.NewMilliQuantity(share, resource.DecimalSI)
+	}
 	for name, size := range map[corev1.ResourceName]*resource.Quantity{
 		corev1.ResourceCPU: settings.CPU, corev1.ResourceMemory: settings.Memory,
 		corev1.ResourceEphemeralStorage: settings.Disk,

@@ -197,6 +197,16 @@ func TestResolve_ForEvaluations_ReservesWhatIsNamed_AlsoIfItIsTheClasssOwnLimit(
 	}
 }
 
+func TestWithSettings_ForEvaluations_TheMembersOfAGroupShareTheCPURequest(t *testing.T) {
+	class := permissiveClass()
+	class.Evaluations = true
+	class.Resources.Requests["cpu"] = *quantity("1")
+	group := &v1alpha1.SandboxGroup{Members: make([]v1alpha1.GroupMember, 4)}
+	for want, asked := range map[string]settings{"1": {}, "250m": {Group: group}, "2": {Group: group, CPU: quantity("2")}} {
+		assert.Equal(t, want, WithSettings(class, asked).Resources.Requests.Cpu().String())
+	}
+}
+
 func TestResolve_SharedMemory_NeedsFullRoot_AndReplacesTheClasssVolume(t *testing.T) {
 	class := permissiveClass()
 	class.Filesystem.Scratch[1].MountPath = "/dev/shm/"

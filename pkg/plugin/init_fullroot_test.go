@@ -256,10 +256,10 @@ func TestInit_GatewayOnly_IsOptIn(t *testing.T) {
 	assert.True(t, printedClass(t, "--gateway-only").Spec.GatewayOnly)
 }
 
-func TestInit_Evaluations_ReservesLittleAndPermitsMuch_OnceANetworkIsChosen(t *testing.T) {
+func TestInit_Evaluations_ReservesOneCPUAndPermitsMuch_OnceANetworkIsChosen(t *testing.T) {
 	spec := printedClass(t, "--evaluations --internet").Spec
 	assert.True(t, spec.Evaluations && spec.FullRoot && spec.Snapshots && spec.GatewayOnly)
-	assertYAML(t, `{requests: {cpu: 50m, memory: 256Mi, ephemeral-storage: 256Mi}, `+
+	assertYAML(t, `{requests: {cpu: "1", memory: 256Mi, ephemeral-storage: 256Mi}, `+
 		`limits: {cpu: "8", memory: 16Gi, ephemeral-storage: 50Gi}}`, spec.Resources)
 	assertYAML(t, `{images: [docker.io/*], maxCPU: "16", maxMemory: 64Gi, maxDisk: 100Gi, groups: true}`,
 		spec.AllowedSettings)
@@ -267,6 +267,7 @@ func TestInit_Evaluations_ReservesLittleAndPermitsMuch_OnceANetworkIsChosen(t *t
 		printedClass(t, "--evaluations --no-network --max-cpu 2 --memory 4Gi").Spec.Resources.Limits)
 	assertYAML(t, `{cpu: 1500m, memory: 256Mi, ephemeral-storage: 256Mi}`,
 		printedClass(t, "--evaluations --no-network --cpu-request 1.5").Spec.Resources.Requests)
+	assert.Equal(t, "500m", printedClass(t, "--evaluations --no-network --max-cpu 0.5").Spec.Resources.Requests.Cpu().String())
 	assert.Equal(t, "1", printedClass(t, "--cpu-request 1").Spec.Resources.Requests.Cpu().String())
 
 	for flags, want := range map[string]string{

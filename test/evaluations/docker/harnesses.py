@@ -95,7 +95,7 @@ def harbor(folder, tasks, in_docker):
             **{f"environment/{name}": text for name, text in environment.items()},
         }
         write(folder / "tasks" / task.name, files, "main")
-    provider = ["docker"] if in_docker else ["omnia_sandboxes.harbor:OmniaEnvironment", "--plugin", "omnia"]
+    provider = ["docker"] if in_docker else ["omnia_sandboxes.harbor:OmniaEnvironment"]
     options = ["--path", "tasks", "--agent", "oracle", "--job-name", "job", "--n-concurrent", AT_ONCE, "--yes"]
     run(folder, os.environ["TEST_HARBOR"], "run", *options, "--env", *provider)
     return dict(map(harbor_result, folder.glob("jobs/job/*/result.json")))

@@ -185,7 +185,8 @@ def test_stop_makes_a_loss_that_a_timeout_has_hidden_the_error_of_the_trial(wait
     faults = of_trial(lost.context_id)
     timeout = ExceptionInfo.from_exception(AgentTimeoutError())
     steps = [StepResult(step_name="one", exception_info=timeout), StepResult(step_name="two")]
-    faults.result = TrialResult.model_construct(step_results=steps)  # The plugin gives it the real one.
+    result = TrialResult.model_construct(step_results=steps)
+    faults.get_result = lambda: result
     wait(lost.start(force_build=False))
     with pytest.raises(TimeoutError):
         wait(asyncio.wait_for(lost.exec("sleep infinity"), 0.1))
@@ -195,4 +196,4 @@ def test_stop_makes_a_loss_that_a_timeout_has_hidden_the_error_of_the_trial(wait
     with pytest.raises(RuntimeRequestError):
         wait(lost.stop(delete=True))
 
-    assert [error.exception_type for error in faults.result.recorded_exceptions()] == ["RuntimeRequestError"] * 3
+    assert [error.exception_type for error in result.recorded_exceptions()] == ["RuntimeRequestError"] * 3

@@ -7,7 +7,7 @@ import signal
 import pytest
 from omnia_sandboxes import Sandbox
 from relay import Relay
-from support import GATE, PLUGIN, REWARD, RUNTIME, delete_pod, eventually, kubectl, open_gate, sandboxes, write_task
+from support import GATE, REWARD, RUNTIME, delete_pod, eventually, kubectl, open_gate, sandboxes, write_task
 
 ANSWER = "echo 42 >/tmp/answer"
 GRADE = "if grep 42 /tmp/answer; then echo 1; else echo 0; fi | tail -1 >/logs/verifier/reward.txt"
@@ -35,7 +35,7 @@ def test_a_deleted_pod_a_missing_image_and_a_small_class_give_errors_and_no_rewa
     gated = write_gated_tasks(tasks)
     write_task(tasks / "missing-image", image=os.environ["TEST_IMAGE_MISSING"])
     write_task(tasks / "no-memory-limit", solution="tail /dev/zero")
-    job = start_job(tasks)
+    job = start_job(tasks, "--retry-exclude", "RuntimeRequestError")
     for task in gated:
         delete_pod(job.at_gate(task))
 
@@ -44,11 +44,12 @@ def test_a_deleted_pod_a_missing_image_and_a_small_class_give_errors_and_no_rewa
     assert "set memory_mb" in job.results()["no-memory-limit"]["exception_info"]["exception_message"]
 
 
-def test_a_retry_after_a_deleted_pod_gives_the_right_reward(start_job, tasks):
+@pytest.mark.parametrize("options", [(), ("--max-retries", "1")])
+def test_a_retry_after_a_deleted_pod_gives_the_right_reward(start_job, tasks, options):
     gated = write_gated_tasks(tasks)
     # By itself, Harbor would keep the agent's timeout as the trial's error, which it never retries.
     write_task(tasks / "after-timeout", "[agent]\ntimeout_sec = 2", solution="sleep infinity", test=f"{GATE}; {REWARD}")
-    job = start_job(tasks, "--max-retries", "1", *PLUGIN)
+    job = start_job(tasks, *options)
     lost = {task: job.at_gate(task) for task in [*gated, "after-timeout"]}
     for sandbox in lost.values():
         delete_pod(sandbox)

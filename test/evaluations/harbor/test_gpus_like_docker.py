@@ -30,7 +30,7 @@ def test_a_model_is_a_difference_and_too_many_are_refused(start_job, tasks):
     write_task(tasks / "model", 'gpus = 1\ngpu_types = ["H100"]')
     write_task(tasks / "many", "gpus = 2")
 
-    job = start_job(tasks, *PLUGIN, OMNIA_SANDBOX_STRICT="1")
+    job = start_job(tasks, *PLUGIN)
 
     assert job.wait() == 1
     assert "gpu-model (error) in model" in job.output

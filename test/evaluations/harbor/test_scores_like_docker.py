@@ -48,7 +48,7 @@ def test_correct_solutions_score_1(start_job, tasks):
         **{"docker-compose.yaml": COMPOSE},
     )
 
-    job = start_job(tasks, *ORACLE, OMNIA_SANDBOX_ACCEPT="network")
+    job = start_job(tasks, *ORACLE, OMNIA_SANDBOX_ACCEPT="starved,network")
 
     assert job.outcomes() == {task.name: (1, None) for task in tasks.iterdir()}
     print(job.output)
@@ -86,7 +86,7 @@ def test_the_plugin_refuses_what_the_class_or_the_builder_would(start_job, tasks
     write_built(tasks / "secret", f"FROM {APP}\nRUN --mount=type=secret,id=a true")
     write_task(tasks / "huge", OFFLINE + "cpus = 64", image=APP)
 
-    job = start_job(tasks, *ORACLE, OMNIA_SANDBOX_STRICT="")
+    job = start_job(tasks, *ORACLE, OMNIA_SANDBOX_STRICT="0")
 
     assert job.wait() == 1
     print(job.output)

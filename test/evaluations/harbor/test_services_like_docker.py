@@ -65,7 +65,7 @@ def test_a_network_policy_applies_to_every_service(start_job, tasks):
     assert refused.wait() == 1
     assert "shared-localhost (error)" in refused.output
 
-    job = start_job(tasks, *ORACLE, OMNIA_SANDBOX_ACCEPT="network,shared-localhost")
+    job = start_job(tasks, *ORACLE, OMNIA_SANDBOX_ACCEPT="starved,network,shared-localhost")
 
     assert job.outcomes() == {"cut": (1, None)}
     assert [code == "0" for code in evidence(job).split()] == [True, False]

@@ -98,7 +98,7 @@ def lines(output):
 @pytest.mark.anyio
 @pytest.mark.parametrize("name", DOCKERFILES)
 async def test_a_build_equals_that_of_buildah(buildah, context, monkeypatch, name):
-    monkeypatch.setenv("OMNIA_SANDBOX_ACCEPT", "network")
+    monkeypatch.setenv("OMNIA_SANDBOX_ACCEPT", "starved,network")
     (context / "Dockerfile").write_text(DOCKERFILES[name])
     Path("compose.yaml").write_text("""services: {default: {
       build: {context: context, args: [GIVEN=given]}, entrypoint: [], healthcheck: {disable: true}, network_mode: none

@@ -13,12 +13,12 @@ from omnia_sandboxes._evaluations.differences import KINDS, Difference, Policy
 PAGE = Path(__file__).parents[3] / "docs/reference/evaluations.md"
 
 
-def test_the_manual_lists_every_difference():
-    rows = re.findall(r"(?m)^\| (`.*?) \| (error|warning|note) \|", PAGE.read_text())
+def test_the_manual_lists_every_difference_with_its_default_level(monkeypatch):
+    monkeypatch.delenv("OMNIA_SANDBOX_STRICT", raising=False)
+    monkeypatch.delenv("OMNIA_SANDBOX_ACCEPT", raising=False)
+    rows = re.findall(r"(?m)^\| (`.*?) \| (error|note) \|", PAGE.read_text())
     listed = {name: level for names, level in rows for name in re.findall(r"`(.*?)`", names)}
-    strict = Policy()
-    strict.strict, strict.accepted = True, set()
-    assert listed == {name: strict._level(name) for name in KINDS}
+    assert listed == {name: Policy()._level(name) for name in KINDS}
 
 
 def test_a_listed_host_that_has_only_plain_tcp_is_an_error():

@@ -14,7 +14,7 @@ AT_ONCE = 20
 
 @pytest.mark.parametrize("reuse", [False, True])
 def test_scores_on_a_full_node(inspect, monkeypatch, reuse: bool) -> None:
-    monkeypatch.setenv("OMNIA_SANDBOX_ACCEPT", "network")  # The class allows only the mirror.
+    monkeypatch.setenv("OMNIA_SANDBOX_ACCEPT", "starved,network")  # The class allows only the mirror.
     kubectl("patch", "sbc", "my-agent-shell", "--type=merge", "-p", json.dumps({"spec": {"reuse": reuse}}))
     memory = kubectl("get", "node", os.environ["TEST_NODE"], "-o", "jsonpath={.status.allocatable.memory}")
     mebibytes = int(memory.strip().removesuffix("Ki")) // 1024 // (AT_ONCE // 2)

@@ -1,6 +1,7 @@
 """A sample gets Docker's score, or an error. The default is strict mode and an --evaluations class."""
 
 import asyncio
+import math
 import os
 import re
 import shlex
@@ -30,7 +31,7 @@ def use(monkeypatch):
 
     def set_variables(**variables):
         for name, value in variables.items():
-            monkeypatch.setenv("OMNIA_SANDBOX_" + name.upper(), value)
+            monkeypatch.setenv("OMNIA_SANDBOX_" + name.upper(), value + ",starved" if name == "accept" else value)
 
     return set_variables
 
@@ -80,11 +81,10 @@ def differences(log):
     return {each["name"]: each["detail"] for event in events for each in event.data["differences"]}
 
 
-def test_a_task_without_a_configuration_gets_inspects_image_once_that_is_accepted(use, capsys):
-    assert "OMNIA_SANDBOX_ACCEPT=no-configuration" in refusal(evaluate("python"))
-    assert "Traceback" not in capsys.readouterr().out
-    use(accept="no-configuration")
-    assert score(evaluate("python")) == 1
+def test_a_task_without_a_configuration_gets_inspects_image():
+    log = evaluate("python")
+    assert score(log) == 1
+    assert "no-configuration" in differences(log)
 
 
 @pytest.mark.parametrize("of_task", [None, ("docker", "compose.yaml")])
@@ -102,7 +102,7 @@ def test_a_compose_file_in_the_current_folder_does_not_replace_the_tasks_own(nam
     assert f"{name}: {IMAGES}/small" in capsys.readouterr().err
 
 
-@pytest.mark.parametrize(("runtime", "strict"), [("my-agent", "0"), ("ordinary", "1")])
+@pytest.mark.parametrize(("runtime", "strict"), [("my-agent", "0"), ("ordinary", "")])
 def test_an_images_own_settings_apply(use, runtime, strict):
     use(runtime=runtime, strict=strict)
     compose("small-service")
@@ -125,7 +125,7 @@ def test_a_dockerfile_inherits_them_and_is_built_despite_an_image(dockerfile, ex
 
 
 def test_without_strict_mode_an_ordinary_class_only_reports(use, capsys):
-    use(runtime="ordinary", strict="")
+    use(runtime="ordinary", strict="0")
     compose("small-service", "build: ., cpus: 2, ports: ['80']", network="bridge")
 
     log = evaluate(WHO, "root /")
@@ -153,15 +153,15 @@ def test_a_refused_host_is_stored_with_the_sample(use):
     assert "No Connection of this sandbox allows other.example.com" in notice
 
 
-def test_a_class_with_proxy_variables_gets_a_warning_whose_command_mends_it(use, capsys):
+def test_a_class_with_proxy_variables_is_refused_with_the_command_that_mends_it(use, capsys):
     kubectl("patch", "sbc", "my-agent-shell", "--type=merge", "--patch", "spec: {transparentNetwork: false}")
     use(accept="network")
     compose("app", network="bridge")
     has_variables = "[ -z $https_proxy ]; echo $?"
 
-    assert score(evaluate(has_variables, "1")) == 1
+    assert "proxy-variables" in refusal(evaluate(has_variables, "1"))
     printed = capsys.readouterr().err
-    assert "proxy-variables (warning)" in printed
+    assert "Traceback" not in printed
     subprocess.run(re.search("kubectl sandbox allow -n .*", printed)[0].split(), check=True)
 
     log = evaluate(has_variables, "0")
@@ -169,7 +169,8 @@ def test_a_class_with_proxy_variables_gets_a_warning_whose_command_mends_it(use,
     assert "proxy-variables" not in differences(log)
 
 
-def test_a_sample_without_a_size_says_that_a_busy_node_has_starved_it(caplog):
+def test_a_starved_sample_is_an_error_although_its_answer_is_right(monkeypatch):
+    monkeypatch.delenv("OMNIA_SANDBOX_ACCEPT")
     compose("app", "cpuset: '0'")
     spin = "timeout 5 sh -c 'while :; do :; done'; echo right"
     runtime = os.environ["OMNIA_SANDBOX_RUNTIME"]
@@ -179,7 +180,10 @@ def test_a_sample_without_a_size_says_that_a_busy_node_has_starved_it(caplog):
         other.commands.run("taskset -c 0 sh -c 'while :; do :; done'", background=True)
         log = evaluate(spin)
     assert re.match(r"the sandbox has waited \d", differences(log)["starved"])
-    assert "--cpu-request 1" in caplog.text
+    [sample] = log.samples
+    assert sample.output.completion == "right"
+    assert "Run fewer samples at once" in sample.error.message
+    assert all(math.isnan(each.value) for each in sample.scores.values())
 
 
 def test_a_process_of_a_service_that_is_killed_at_the_classs_memory_limit_is_a_fault():

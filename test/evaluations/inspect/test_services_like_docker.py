@@ -76,13 +76,14 @@ async def test_a_service_is_restarted_until_a_built_one_listens():
 
 
 @pytest.mark.anyio
-async def test_a_service_is_reached_by_the_hostname_that_it_announces_once_the_warning_is_followed(caplog):
+async def test_a_service_is_reached_by_the_hostname_that_it_announces_with_a_transparent_network(caplog, monkeypatch):
     kubectl("patch", "sbc", "my-agent-shell", "--type=merge", "--patch", "spec: {transparentNetwork: false}")
     broker = "command: sh -c 'hostname >/tmp/name; httpd -f -h /tmp', healthcheck: {test: nc localhost 80 -e true}"
     config = compose("", f"hostname: broker-1, {broker}")
+    monkeypatch.setenv("OMNIA_SANDBOX_ACCEPT", "starved,network,proxy-variables,service-names")
     async with started(config) as default:
         assert (await default.exec(["wget", "-Y", "off", "-qO-", "http://broker-1/name"])).stdout == "sandbox\n"
-    assert "service-names (warning)" in caplog.text
+    assert "service-names (accepted)" in caplog.text
     subprocess.run(re.search("kubectl sandbox allow -n .*", caplog.text)[0].split(), check=True)
 
     caplog.clear()

@@ -45,7 +45,7 @@ func TestGPUs(t *testing.T) {
 	for harness, programs := range map[string]string{"harbor": harbor, "inspect": inspect} {
 		t.Run(harness, func(t *testing.T) {
 			e := e.In(t)
-			e.Inits("--evaluations --no-network --max-gpus 1")
+			e.Inits("--evaluations --cpu-request 50m --no-network --max-gpus 1")
 			evaluation.RunsPytest(e, harness, programs, "export TEST_DEVICE="+device+"; ", "test_gpus_like_docker.py")
 		})
 	}

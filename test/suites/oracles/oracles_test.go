@@ -19,9 +19,9 @@ func TestEvaluations_Oracles(t *testing.T) {
 	e.Needs(err)
 	t.Run("reads", func(t *testing.T) {
 		e := e.In(t) // its runtime gets only dry runs
-		e.Does("kubectl sandbox init -n $NS --apply --evaluations --internet --max-gpus 1 --images $1",
+		e.Does("kubectl sandbox init -n $NS --apply --evaluations --cpu-request 50m --internet --max-gpus 1 --images $1",
 			"docker.io,ghcr.io,mcr.microsoft.com,registry.rocket.chat")
-		prepare := fmt.Sprintf("export OMNIA_SANDBOX_STRICT=1 TEST_COMPOSE=%q TEST_EVALUATIONS=%q\n",
+		prepare := fmt.Sprintf("export TEST_COMPOSE=%q TEST_EVALUATIONS=%q\n",
 			compose, evaluations)
 		evaluation.RunsPytest(e, "inspect", inspect, prepare, "-rP test_reads_like_docker.py test_text_like_docker.py")
 	})

@@ -21,7 +21,7 @@ func TestEvaluations_Services(t *testing.T) {
 	images := evaluation.PushesTaskImages(e)
 	evaluation.PushesServers(e, images)
 
-	selection, variables := "-rP test_services_like_docker.py", "export OMNIA_SANDBOX_ACCEPT=network\n"
+	selection, variables := "-rP test_services_like_docker.py", "export OMNIA_SANDBOX_ACCEPT=starved,network\n"
 	if e.Info.SecondNodeName != "" {
 		// The client and nginx each reserve more than half a node.
 		memory := resource.MustParse(e.Does("kubectl get node $1 -o jsonpath={.status.allocatable.memory}",

@@ -100,8 +100,7 @@ class Checker:
         if in_group and not plan.get("transparentNetwork"):
             found.append(_HOSTS_FILE)
             asked = replace(asked, hostname=None)
-        is_accepted = "no-configuration" in self.policy.accepted
-        if asked.default_image and (is_accepted or docker_defaults and not self.policy.strict):
+        if asked.default_image and docker_defaults:
             asked = replace(asked, image=asked.default_image)
         asked = compose.with_values_of_compose(asked) if docker_defaults else _as_written(asked, found)
         if asked.build:

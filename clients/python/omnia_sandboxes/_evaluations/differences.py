@@ -16,28 +16,21 @@ EXAMPLES = 3
 TASKS_OF_ERROR = 30
 
 _NEW_CLASS = "Use a class from kubectl sandbox init --evaluations."
-_MORE_CPU = "Name cpus in the task, or use a class from kubectl sandbox init --evaluations --cpu-request 1."
+_MORE_CPU = "Run fewer samples at once, name cpus in the task, or have the class request one CPU or more."
 _MORE_IDS = "Raise the kubelet's userNamespaces.idsPerPod."
 
 
 class Kind(NamedTuple):
     changes_scores: bool
     remedy: str = ""
-    # False for a kind that strict runs of earlier releases had too, and that must therefore not stop them.
-    stops: bool = True
     # False for a kind that nearly every sandbox has. Only the log of each sample names it.
     printed: bool = True
 
 
 KINDS = {
     "network": Kind(True, "Run kubectl sandbox allow --internet, or allow all hosts that the tasks use."),
-    "no-configuration": Kind(
-        True,
-        "If the task has a compose file, name it NAME-compose.yaml. If it has none, accept this to get Inspect's "
-        "default image.",
-    ),
     "local-configuration": Kind(True, "Run Inspect in a folder without that file."),
-    "defaults": Kind(True, f"Set {STRICT_VARIABLE}=1, or use a class from kubectl sandbox init --evaluations."),
+    "defaults": Kind(True, f"Unset {STRICT_VARIABLE}, or use a class from kubectl sandbox init --evaluations."),
     "unread-image": Kind(True, "Check the name, run docker login, or set OMNIA_SANDBOX_REGISTRY_MIRRORS."),
     "onbuild": Kind(True, "Copy these instructions into the Dockerfile."),
     "root": Kind(True, _NEW_CLASS),
@@ -54,9 +47,10 @@ KINDS = {
     "dns-port": Kind(True, "Have the server bind particular addresses, and then accept this."),
     "shared-localhost": Kind(True, "Accept this if the services call each other by name."),
     "unchecked": Kind(True, "Check that the class exists, and upgrade the server, the gateway and the plugin."),
-    "proxy-variables": Kind(True, "Give the class a transparent network.", stops=False),
-    "service-names": Kind(True, "Give the class a transparent network.", stops=False),
-    "starved": Kind(True, _MORE_CPU, stops=False),
+    "proxy-variables": Kind(True, "Give the class a transparent network."),
+    "service-names": Kind(True, "Give the class a transparent network."),
+    "starved": Kind(True, _MORE_CPU),
+    "no-configuration": Kind(False, "If the task has a compose file, name it NAME-compose.yaml."),
     "proxy": Kind(False),
     "name-server": Kind(False),
     "size": Kind(False, "Name a size in the task."),
@@ -94,7 +88,7 @@ class Policy:
         strict = os.environ.get(STRICT_VARIABLE, "").strip().lower()
         if strict not in ("", "0", "false", "1", "true"):
             raise SandboxError(f"{STRICT_VARIABLE} is {strict!r}: give 1 or 0", "Configuration")
-        self.strict = strict in ("1", "true")
+        self.strict = strict not in ("0", "false")
         self.accepted = set(os.environ.get(ACCEPT_VARIABLE, "").replace(",", " ").split())
         if unknown := self.accepted - KINDS.keys():
             message = f"{ACCEPT_VARIABLE} has {min(unknown)!r}: give some of {', '.join(KINDS)}"
@@ -105,7 +99,7 @@ class Policy:
             return "accepted"
         if not KINDS[name].changes_scores:
             return "note"
-        return "error" if self.strict and KINDS[name].stops else "warning"
+        return "error" if self.strict else "warning"
 
     def enforce(self, differences: Iterable[Difference]) -> None:
         """Raises a SandboxError with the reason Different if one of them is an error."""

@@ -14,7 +14,7 @@ from .._results import CommandResult
 from .._transport.wait import together
 from . import cpus
 from .container import COMPLETED, CONDITIONS, HEALTHY, STARTED
-from .differences import Difference
+from .differences import Difference, Policy
 from .shell import RESTART_NOTICE
 from .start import Start
 
@@ -27,6 +27,8 @@ RESTART_WATCH_SECONDS = 3
 PROBE_SECONDS = 30
 # How much of a failed command's output an error quotes.
 QUOTED_CHARACTERS = 2000
+# The reason of the fault of a sample that has waited too long for a CPU.
+STARVED = "Starved"
 
 
 async def start_all(starts: Sequence[Start], timeout: float, watch: bool = True) -> list[Service]:
@@ -100,19 +102,20 @@ class Service:
                 raise self._failure(f"command has exited with {result.exit_code}: {_quote(result)}")
             self.has_ended = True
 
-    async def examine(self) -> tuple[SandboxError | None, list[Difference]]:
+    async def examine(self, policy: Policy) -> tuple[SandboxError | None, list[Difference]]:
         """Finds out at a sample's end what it has suffered from a size that it would not have had in Docker.
 
-        It returns a fault if a process was killed at the class's memory limit, and the difference of a long wait for a
-        CPU. A loss after the task's last call has not changed its score, and is ignored.
+        It returns a fault if a process was killed at the class's memory limit. A long wait for a CPU is a difference,
+        and also a fault whatever the score, because repeating only the samples that failed would inflate the mean.
+        A loss after the task's last call has not changed its score, and is ignored.
         """
         asked = self._start.asked
         if asked.cpu is None or asked.memory is None:
             with suppress(SandboxError, TimeoutError, asyncio.TimeoutError):
-                return await asyncio.wait_for(self._examine(), PROBE_SECONDS)
+                return await asyncio.wait_for(self._examine(policy), PROBE_SECONDS)
         return None, []
 
-    async def _examine(self) -> tuple[SandboxError | None, list[Difference]]:
+    async def _examine(self, policy: Policy) -> tuple[SandboxError | None, list[Difference]]:
         asked = self._start.asked
         has_killed = asked.memory is None and await self._ended_for_memory()
         differences = []
@@ -121,8 +124,14 @@ class Service:
             has_killed |= asked.memory is None and probe.out_of_memory  # A part of the command may have survived.
             if asked.cpu is None and not asked.native:
                 differences = cpus.starvation(probe.stdout)
-        fault = self._failure("command was killed at the class's memory limit: set mem_limit", "OutOfMemory")
-        return fault if has_killed else None, differences
+        if has_killed:
+            killed = "command was killed at the class's memory limit: set mem_limit"
+            return self._failure(killed, "OutOfMemory"), differences
+        try:
+            policy.enforce(differences)
+        except SandboxError as error:
+            return SandboxError(str(error), STARVED), differences
+        return None, differences
 
     async def _ended_for_memory(self) -> bool:
         if not self._command or self.has_ended:

@@ -1,4 +1,4 @@
-"""Runs Harbor's trials in sandboxes: harbor run --env omnia_sandboxes.harbor:OmniaEnvironment --plugin omnia"""
+"""Runs Harbor's trials in sandboxes: harbor run --env omnia_sandboxes.harbor:OmniaEnvironment"""
 
 from ._environment import OmniaEnvironment
 from ._environment import OmniaOptions as OmniaOptions

@@ -40,6 +40,7 @@ from .._transport.wait import together
 from . import _commands, _gpus, _task
 from ._faults import Faults, of_trial
 from ._task import MAIN_SERVICE
+from ._trial import watch_calling_trial
 
 T = TypeVar("T")
 # Harbor's Docker environment transfers files as root, whoever runs the commands.
@@ -67,6 +68,7 @@ class OmniaEnvironment(BaseEnvironment):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
+        watch_calling_trial()
         # Both are by the name of the service.
         self._containers = {MAIN_SERVICE: self._container_for(force_build=False)}
         self._sandboxes: dict[str, AsyncSandbox] = {}
@@ -249,7 +251,7 @@ class OmniaEnvironment(BaseEnvironment):
                 await asyncio.gather(self._starting, return_exceptions=True)
             if self._sandboxes and self._last_call_was_cancelled:
                 await self._probe(self._sandboxes[MAIN_SERVICE])
-            for fault, differences in await together(each.examine() for each in self._services):
+            for fault, differences in await together(each.examine(self._run.checker.policy) for each in self._services):
                 await self._report(*differences)
                 if fault:
                     self._faults.record(fault)

@@ -8,13 +8,14 @@ from __future__ import annotations
 
 import asyncio
 import weakref
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from uuid import UUID
 
 from harbor.models.trial.result import ExceptionInfo, StepResult, TrialResult
 
-from .._errors import SandboxError, ToolError
+from .._errors import Ended, Interrupted, Limit, Lost, NotReady, SandboxError, ToolError
+from .._evaluations.services import STARVED
 
 # The tool server's own shortages, which no path of a task causes.
 TOOL_SERVER_ERRNOS = ("EMFILE", "ENFILE", "ENOMEM", "EIO")
@@ -32,18 +33,24 @@ class Faults:
     """The first fault of one attempt at a trial."""
 
     def __init__(self) -> None:
-        self._first: SandboxError | None = None
-        # Only the plugin has access to the result.
-        self.result: TrialResult | None = None
+        self.first: SandboxError | None = None
+        # It is None for an environment that no trial has created.
+        self.get_result: Callable[[], TrialResult] | None = None
+
+    @property
+    def may_pass(self) -> bool:
+        """Reports whether another attempt may be spared the fault."""
+        passing = (Lost, Interrupted, Ended, NotReady, Limit)
+        return self.first is not None and (isinstance(self.first, passing) or self.first.reason == STARVED)
 
     def record(self, error: SandboxError) -> None:
-        self._first = self._first or error
+        self.first = self.first or error
 
     def check(self) -> None:
         """Raises the fault, if there was one."""
-        if self._first:
-            message = f"the sandbox has failed ({self._first.reason}), so this trial has no score: {self._first}"
-            raise RuntimeRequestError(message, self._first.reason) from self._first
+        if self.first:
+            message = f"the sandbox has failed ({self.first.reason}), so this trial has no score: {self.first}"
+            raise RuntimeRequestError(message, self.first.reason) from self.first
 
     @contextmanager
     def watching(self) -> Iterator[None]:
@@ -66,8 +73,8 @@ class Faults:
         try:
             self.check()
         except RuntimeRequestError as error:
-            if self.result:
-                _replace_errors(self.result, ExceptionInfo.from_exception(error))
+            if self.get_result:
+                _replace_errors(self.get_result(), ExceptionInfo.from_exception(error))
             raise
 
 

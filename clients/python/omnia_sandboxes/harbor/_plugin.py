@@ -1,10 +1,9 @@
-"""The plugin for Harbor's jobs. An environment sees only its own trial, and not that trial's result."""
+"""The plugin for Harbor's jobs. An environment sees only its own trial."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from functools import cache, partial
-from uuid import UUID
 
 from harbor.environments.base import BaseEnvironment
 from harbor.environments.factory import EnvironmentFactory
@@ -15,7 +14,6 @@ from harbor.models.task.paths import TaskPaths
 from harbor.models.task.verifier_mode import resolve_verifier_environment_definition
 from harbor.models.trial.config import TrialConfig
 from harbor.models.trial.paths import TrialPaths
-from harbor.trial.hooks import TrialHookEvent
 from harbor.trial.network_policy import resolve_trial_network_plan
 from harbor.utils.logger import logger
 
@@ -23,34 +21,20 @@ from .._errors import SandboxError
 from .._evaluations.container import Container
 from .._evaluations.differences import Difference, Policy
 from .._evaluations.report import CheckedRun
-from . import _faults
 from ._environment import OmniaEnvironment
 
 
 class OmniaPlugin:
-    """Checks all tasks before any trial runs, and lets a fault take the place of a trial's earlier error."""
-
-    def __init__(self) -> None:
-        self._running: dict[UUID, _faults.Faults] = {}
+    """Checks all tasks before any trial runs."""
 
     async def on_job_start(self, job: Job) -> None:
         try:
             await _check(job)
         except SandboxError as error:
             raise SystemExit(f"No trial has run, because {error}") from None
-        job.on_trial_started(self._on_trial_started)
-        job.on_trial_ended(self._on_trial_ended)
 
     async def on_job_end(self, job_result: JobResult) -> None:
         """Each trial has ended its own sandboxes."""
-
-    async def _on_trial_started(self, event: TrialHookEvent) -> None:
-        faults = _faults.of_trial(event.trial_id)
-        faults.result = event.result
-        self._running[event.trial_id] = faults
-
-    async def _on_trial_ended(self, event: TrialHookEvent) -> None:
-        self._running.pop(event.trial_id, None)
 
 
 async def _check(job: Job) -> None:

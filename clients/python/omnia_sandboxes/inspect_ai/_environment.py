@@ -47,7 +47,7 @@ _initialised: set[str] = set()
 class OmniaSandboxEnvironment(SandboxEnvironment):
     """One service of a sample. A fault, such as a lost pod, raises a SandboxError, which fails the sample."""
 
-    def __init__(self, run: harness.Run, calls: Calls, service: Service | None = None) -> None:
+    def __init__(self, run: CheckedRun, calls: Calls, service: Service | None = None) -> None:
         super().__init__()
         self._run = run
         self._calls = calls
@@ -154,7 +154,7 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
         await self._calls.check_cancelled_call()
         if self._calls.fault or not self._service:
             return self._calls.fault
-        fault, differences = await self._service.examine()
+        fault, differences = await self._service.examine(self._run.checker.policy)
         if differences:
             await self._calls.report(*differences)
         return fault

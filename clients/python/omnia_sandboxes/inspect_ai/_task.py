@@ -96,7 +96,7 @@ def _compose(file: File) -> Container:
 
 def _read(config: SandboxEnvironmentConfigType | None, metadata: Mapping[str, object]) -> Container:
     if config is None:
-        missing = Difference("no-configuration", "the task has none, or Inspect has not recognised its file's name")
+        missing = Difference("no-configuration", "Inspect has found none, so the sample gets its default image")
         return Container(default_image=DEFAULT_IMAGE, cmd=KEEP_ALIVE, differences=(missing,))
     if isinstance(config, OmniaConfig):
         return _native(config)

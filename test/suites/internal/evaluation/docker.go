@@ -29,7 +29,7 @@ func ComparesWithDocker(t *testing.T, file string) {
 	initsClass(e, image)
 
 	prepare := docker.Exports + fmt.Sprintf(`ln -s %q "$DOCKER_CONFIG/cli-plugins"
-		export TEST_IMAGE=%s TEST_HARBOR=%q/harbor OMNIA_SANDBOX_STRICT=1
+		export TEST_IMAGE=%s TEST_HARBOR=%q/harbor
 		docker pull --quiet $TEST_IMAGE
 		`, docker.Plugins, image, harbor)
 	RunsPytest(e, "docker", inspect, prepare, "-rP "+file)
@@ -54,10 +54,12 @@ func resolver(address string) func(name string) string {
 	}
 }
 
-// initsClass creates the class of the page on evaluations. Only the trust in the mock hosts is added.
+// initsClass creates the class of the page on evaluations. Only the trust in the mock hosts is added, and the
+// request is lowered to fit the node.
 func initsClass(e actor.Evaluator, image string) {
 	e.ClustersRegistry().CreateSecret(e.NS, "pull")
-	e.Does(`kubectl sandbox init -n $NS --apply --evaluations --internet --image $1 --images "${1%:*}"
+	e.Does(`kubectl sandbox init -n $NS --apply --evaluations --cpu-request 50m --internet --image $1 \
+			--images "${1%:*}"
 		kubectl patch -n $NS sbc my-agent-shell --type=merge -p 'spec: {imagePullSecrets: [{name: pull}]}'`, image)
 	e.TrustsTrackerOnTheInternet()
 	e.ResolvesForProxy(resolver(framework.PublicHost)) // its sandbox also pulls the image

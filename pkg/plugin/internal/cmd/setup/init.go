@@ -180,7 +180,8 @@ func NewInitCommand(f *cli.Factory) *cobra.Command {
 	cmd.Flags().StringVar(&o.Workdir, "workdir", "",
 		"Start commands in this folder of the image, instead of the empty volume /work")
 	cmd.Flags().StringVar(&o.CPURequest, "cpu-request", requestedCPU.String(), "The `CPUS` that are reserved for a "+
-		"sandbox that names no size. With the default, many sandboxes fit on a node, and a busy node slows them down")
+		"sandbox that names no size. With the default, many sandboxes fit on a node, and a busy node slows them down. "+
+		"With --evaluations it defaults to 1")
 	cmd.Flags().StringVar(&o.Memory, "memory", "512Mi", "The memory limit of a sandbox. "+
 		"With --full-root it defaults to "+fullRootMemory)
 	cmd.Flags().StringVar(&o.Disk, "disk", "1Gi", "The size limit of /work, and of the home folder. "+
@@ -238,7 +239,7 @@ func (o *initOptions) complete(flags *pflag.FlagSet) (err error) {
 	if err := o.completeAllowed(flags); err != nil {
 		return err
 	}
-	if err := cmp.Or(o.completeCPURequest(), o.volumeOptions.complete()); err != nil {
+	if err := cmp.Or(o.completeCPURequest(flags), o.volumeOptions.complete()); err != nil {
 		return err
 	}
 	o.Connections, err = o.access.connections(o.Name, "")

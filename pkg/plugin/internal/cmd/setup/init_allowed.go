@@ -146,7 +146,10 @@ func (o *initOptions) completeAllowed(flags *pflag.FlagSet) error {
 }
 
 // completeCPURequest checks the request against the limit, which completeAllowed has settled.
-func (o *initOptions) completeCPURequest() error {
+func (o *initOptions) completeCPURequest(flags *pflag.FlagSet) error {
+	if !flags.Changed("cpu-request") && exceeds(o.CPURequest, o.CPU) {
+		o.CPURequest = o.CPU
+	}
 	request, err := settings.ParseCPU("--cpu-request", o.CPURequest, requestedCPU)
 	if err != nil {
 		return err

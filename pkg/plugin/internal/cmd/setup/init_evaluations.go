@@ -20,7 +20,8 @@ func (o *initOptions) addEvaluationsFlags(flags *pflag.FlagSet) {
 		"--full-root, --snapshots, --gateway-only and, for a new class, --groups and --transparent-network. "+
 		"It needs --internet, --allow or --no-network. By default, a "+
 		"task may name any image of Docker Hub, and reserves the size that it names, up to 16 CPUs, 64Gi of memory "+
-		"and 100Gi of disk. Without one, it reserves little and may use 8 CPUs, 16Gi and 50Gi")
+		"and 100Gi of disk. Without one, it reserves one CPU, which its services share, and may use 8 CPUs, 16Gi "+
+		"and 50Gi")
 	flags.BoolVar(&o.noNetwork, "no-network", false, "Confirm that the sandboxes of --evaluations get no network")
 }
 
@@ -47,6 +48,9 @@ func (o *initOptions) completeEvaluations(flags *pflag.FlagSet) error {
 	o.Snapshots = true
 	o.GatewayOnly = o.GatewayOnly || !flags.Changed("gateway-only")
 	o.CPU = "8"
+	if !flags.Changed("cpu-request") {
+		o.CPURequest = "1"
+	}
 	if !flags.Changed("memory") {
 		o.Memory = "16Gi"
 	}
