@@ -51,8 +51,8 @@ func (m AwaitMode) Describe(found canary.Enforcement) string {
 }
 
 // KnownToBeOpen is the obstacle of a sandbox that would not be isolated, if there is one.
-func KnownToBeOpen(found canary.Enforcement, others []Widening) Obstacle {
-	if found != canary.NotEnforced && !slices.ContainsFunc(others, opensEgress) {
+func KnownToBeOpen(notEnforced bool, others []Widening) Obstacle {
+	if !notEnforced && !slices.ContainsFunc(others, opensEgress) {
 		return Obstacle{}
 	}
 	return Obstacle{v1alpha1.ReasonEgressNotIsolated, notIsolated("its pod is not created, because it would not be isolated", others)}

@@ -247,6 +247,21 @@ func TestIsolationWeakened_IsSetAndCleared_AlsoBeforeTheSandboxIsReady(t *testin
 	assert.Nil(t, w.condition(v1alpha1.ConditionIsolationWeakened))
 }
 
+func TestAnotherPolicyOpensEgress_NoPodIsCreated_UntilItGoes(t *testing.T) {
+	w := newWorld(t)
+	w.Create(&networkingv1.NetworkPolicy{
+		ObjectMeta: metav1.ObjectMeta{Namespace: setuptest.Namespace, Name: "open"},
+		Spec:       networkingv1.NetworkPolicySpec{Egress: []networkingv1.NetworkPolicyEgressRule{{}}},
+	})
+	w.settle()
+	assert.Equal(t, v1alpha1.ReasonEgressNotIsolated, w.ready().Reason)
+	assert.Contains(t, w.ready().Message, "restrict NetworkPolicy open")
+	assert.False(t, w.Read(w.name+"-0", &corev1.Pod{}))
+	w.Delete("open", &networkingv1.NetworkPolicy{})
+	w.settle()
+	assert.True(t, w.Read(w.name+"-0", &corev1.Pod{}))
+}
+
 // settleRefused reconciles a Sandbox whose Service is refused each time.
 func (w *world) settleRefused() {
 	w.Helper()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes/internal/step"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup/setuptest"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
@@ -134,6 +135,12 @@ func (w *world) swap(first, second string) {
 	i := slices.IndexFunc(steps, func(s listedStep) bool { return s.name == first })
 	j := slices.IndexFunc(steps, func(s listedStep) bool { return s.name == second })
 	steps[i], steps[j] = steps[j], steps[i]
+	// A pod needs the rules that the step of its policy finds.
+	w.r.steps = slices.Insert(steps, 0, listedStep{"rules", always,
+		func(_ context.Context, work *step.Work) (lifecycle.Obstacle, error) {
+			work.Egress = &step.Egress{}
+			return lifecycle.Obstacle{}, nil
+		}})
 }
 
 func (w *world) change(change func(*v1alpha1.Sandbox)) {

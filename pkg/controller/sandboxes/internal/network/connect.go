@@ -6,6 +6,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes/internal/step"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
@@ -24,10 +25,7 @@ func (r *Step) Connect(ctx context.Context, w *step.Work, pod *corev1.Pod) (life
 func (r *Step) awaitNetwork(ctx context.Context, w *step.Work,
 	pod *corev1.Pod) (obstacle lifecycle.Obstacle, err error) {
 	s := w.Sandbox
-	if !r.awaitsPolicy(s) {
-		return obstacle, nil
-	}
-	if obstacle, err = r.knownToBeOpen(ctx, w); err != nil || obstacle.Exists() {
+	if obstacle, err = r.knownToBeOpen(ctx, w); err != nil || obstacle.Exists() || !r.awaitsPolicy(s) {
 		return obstacle, err
 	}
 	network := hostobjects.Network{
@@ -50,15 +48,14 @@ func (r *Step) awaitsPolicy(s *v1alpha1.Sandbox) bool {
 
 // knownToBeOpen returns an obstacle where the pod's own wait could miss that it is not isolated: its canary may be
 // away, and another policy may open other ports.
-func (r *Step) knownToBeOpen(ctx context.Context, w *step.Work) (_ lifecycle.Obstacle, err error) {
+func (r *Step) knownToBeOpen(ctx context.Context, w *step.Work) (lifecycle.Obstacle, error) {
 	if r.Network.OnlyReport {
 		return lifecycle.Obstacle{}, nil
 	}
-	var others []lifecycle.Widening
-	if s := w.Sandbox; s.Spec.Egress != nil {
-		others, err = r.widenings(ctx, s, &hostobjects.NetworkPolicy(s, r.ServerNamespace, w.Egress.Rules).Spec)
-	}
-	return lifecycle.KnownToBeOpen(r.found.Enforcement(), others), err
+	s := w.Sandbox
+	others, err := r.widenings(ctx, s, &hostobjects.NetworkPolicy(s, r.ServerNamespace, w.Egress.Rules).Spec)
+	notEnforced := r.awaitsPolicy(s) && r.found.Enforcement() == canary.NotEnforced
+	return lifecycle.KnownToBeOpen(notEnforced, others), err
 }
 
 // WaitsInVain reports whether a pod that nobody uses was created for another proxy's address, or with flags of the
