@@ -36,6 +36,7 @@ func (c Copier) Download(ctx context.Context, remote, local string) error {
 	archive := openStream(ctx, c, tarCommand("-cf", "-", "-C", operand(folder), operand(name)))
 	defer archive.close()
 	d := &download{root: name, local: local, staging: staging, warnings: c.Warnings, staged: map[string]string{}}
+	d.noPreserve = c.NoPreserve
 	if err := d.receive(tar.NewReader(archive)); err != nil {
 		return fmt.Errorf("nothing was copied: %w", err)
 	}
@@ -75,6 +76,7 @@ type download struct {
 	// root is the name in the archive of what was asked for.
 	root, local, staging string
 	warnings             io.Writer
+	noPreserve           bool
 
 	entries []entry
 	// staged has the path in staging for each file's name in the archive.
@@ -123,7 +125,7 @@ func (d *download) add(header *tar.Header, content io.Reader) error {
 		e.staged = filepath.Join(d.staging, strconv.Itoa(len(d.entries)))
 		d.entries = append(d.entries, e)
 		d.staged[e.name] = e.staged
-		return writeFile(e.staged, content)
+		return writeFile(e.staged, d.modeOf(header), content)
 	default:
 		fmt.Fprintf(d.warnings, "Warning: skipping %q, which is a link, a pipe or a device\n", e.name)
 		return nil
@@ -200,11 +202,23 @@ func copyFile(from, to string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(writeFile(to, file), file.Close())
+	info, err := file.Stat()
+	if err == nil {
+		err = writeFile(to, info.Mode(), file)
+	}
+	return errors.Join(err, file.Close())
 }
 
-func writeFile(name string, content io.Reader) error {
-	file, err := os.Create(name)
+// modeOf returns the permissions of a new file, before the umask. Its owner must be able to move it into place.
+func (d *download) modeOf(header *tar.Header) fs.FileMode {
+	if d.noPreserve {
+		return 0o666
+	}
+	return header.FileInfo().Mode().Perm() | 0o600
+}
+
+func writeFile(name string, mode fs.FileMode, content io.Reader) error {
+	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode)
 	if err != nil {
 		return err
 	}

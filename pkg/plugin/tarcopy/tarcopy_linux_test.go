@@ -141,6 +141,16 @@ func TestDownload_Destinations(t *testing.T) {
 	})
 }
 
+func TestDownload_ANewFileKeepsItsPermissions(t *testing.T) {
+	withEachTar(t, func(t *testing.T, c *container) {
+		require.NoError(t, os.WriteFile(c.path("private-script"), nil, 0o700))
+		require.NoError(t, c.download("private-script", "copy"))
+		info, err := os.Stat("copy")
+		require.NoError(t, err)
+		assert.EqualValues(t, 0o700, info.Mode())
+	})
+}
+
 func TestCopy_OfAPathThatEndsInADot_TakesTheContent(t *testing.T) {
 	withEachTar(t, func(t *testing.T, c *container) {
 		write(t, ".", files{"d/a": "a"})
