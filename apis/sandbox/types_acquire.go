@@ -80,6 +80,7 @@ type SandboxAcquireStatus struct {
 	Created           bool
 	WokenAt           *metav1.MicroTime
 	LastDisruption    *Disruption
+	LastLoss          *Disruption
 	Reason            string
 	Message           string
 	RetryAfterSeconds int32

@@ -135,6 +135,8 @@ type SandboxClaimStatus struct {
 	LastSyncedAt       *metav1.MicroTime
 	SyncError          string
 	LastDisruption     *Disruption
+	LastLoss           *Disruption
+	RetainedUntil      *metav1.Time
 	Conditions         []metav1.Condition
 }
 

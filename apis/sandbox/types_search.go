@@ -61,6 +61,8 @@ type SandboxInfo struct {
 	CreatedAt      metav1.MicroTime
 	KeepUntil      *metav1.Time
 	EndAt          *metav1.Time
+	RetainedUntil  *metav1.Time
+	LastLoss       *Disruption
 	SuspendAtEnd   bool
 	AutoResume     bool
 	Settings       *SandboxSettings

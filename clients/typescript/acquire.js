@@ -44,21 +44,22 @@ export class Acquisition {
     const answer = await this.#wait.repeat((signal) => this.#poll(body, signal));
     const option = unconfirmed(this.#front.choices, answer);
     if (option) throw notConfirmed(option);
+    this.#front.files.id = answer?.filesID;
     if (answer?.settings?.hosts) this.#front.hosts = { claimUID: answer.claimUID, allow: hostsIn(answer) };
     if (!body) {
-      await this.connect(this.#front.url);
+      await this.#connect();
     } else if (!answer) {
       await this.#wait.repeat((signal) => this.#front.api("acquire", body, { headers: this.#headers, signal }));
     }
   }
 
-  /** Waits until the sandbox's MCP server answers. @param {string} url */
-  async connect(url) {
+  /** Waits until the sandbox's MCP server answers. */
+  async #connect() {
     const onProgress = (/** @type {unknown} */ _, /** @type {string} */ text) => this.#wait.report(text);
     await this.#wait.repeat((signal) => {
       return gateway.request(
         this.#front.transport,
-        url,
+        this.#front.url,
         "tools/list",
         {},
         { headers: this.#headers, signal, onProgress },

@@ -21,7 +21,7 @@ export class NotReady extends SandboxError {}
 export class Limit extends SandboxError {}
 /** The sandbox no longer exists, or has failed. */
 export class Ended extends SandboxError {}
-/** The sandbox was created with failOnLoss, and has restarted or got a new pod since. */
+/** The sandbox has lost files, so the call has not run. The next one runs, unless the sandbox has failOnLoss. */
 export class Lost extends SandboxError {}
 /** The requested image does not exist, or may not be pulled. */
 export class ImageNotFound extends SandboxError {}

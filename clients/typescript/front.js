@@ -2,7 +2,7 @@
 import { retry } from "./attempts.js";
 import { acceptsHosts, unconfirmed } from "./choices.js";
 import { Ended, Interrupted, Limit, Lost, NotReady, SandboxError, ToolError } from "./errors.js";
-import { call, errorFor, errorText, interrupted, mustExist, optional, statusError } from "./gateway.js";
+import { call, errorFor, errorText, filesHeader, interrupted, mustExist, optional, statusError } from "./gateway.js";
 import { wrongOption } from "./options.js";
 import { parse, Response } from "./response.js";
 import { isWhole, transportOf } from "./transport.js";
@@ -102,6 +102,8 @@ export class Front {
   /** If it is set, only this start of the tool server serves requests. @type {string | undefined} */
   bootId;
   failOnLoss = false;
+  /** The ID of the files that a Sandbox object assumes. All copies of its front share it. @type {{id?: string}} */
+  files = {};
   /** With failOnLoss, the other members of its group by name. @type {[string, Front][]} */
   others = [];
 
@@ -144,6 +146,7 @@ export class Front {
     front.hosts = this.hosts;
     front.bootId = this.bootId;
     front.failOnLoss = this.failOnLoss;
+    front.files = this.files;
     front.others = this.others;
     return front;
   }
@@ -387,8 +390,12 @@ export class Front {
 
   /** @param {string} method @param {string} path @param {import("./transport.js").Request & CallOptions} request */
   async #send(method, path, request) {
-    const message = await this.transport.send(method, this.#base + path, request);
-    if (message.statusCode === 410 && path.includes("bootID=") && !message.headers["omnia-reason"]) {
+    const headers = { ...request.headers, ...(this.files.id && { [filesHeader]: this.files.id }) };
+    const message = await this.transport.send(method, this.#base + path, { ...request, headers });
+    const currentFiles = message.headers[filesHeader]?.toString();
+    if (currentFiles) this.files.id = currentFiles;
+    const otherBoot = message.statusCode === 410 && path.includes("bootID=") && !message.headers["omnia-reason"];
+    if (otherBoot || (currentFiles && this.failOnLoss)) {
       message.destroy();
       throw this.#lost();
     }

@@ -1,11 +1,14 @@
 // MCP over HTTP, and the errors that the gateway's answers stand for.
 import { text } from "node:stream/consumers";
 import {
-  Ended, Forbidden, ImageNotFound, Interrupted, Limit, NotReady, SandboxError, SnapshotFailed, SnapshotNotFound, ToolError,
+  Ended, Forbidden, ImageNotFound, Interrupted, Limit, Lost, NotReady, SandboxError, SnapshotFailed, SnapshotNotFound,
+  ToolError,
 } from "./errors.js";
 import { describe } from "./proxies.js";
 
 const protocolVersion = "2026-07-28";
+// With this header, the gateway refuses a request if the sandbox has lost files since. Its refusal has the new ID.
+export const filesHeader = "omnia-files-id";
 const maxErrorLength = 64 << 10;
 
 /** @type {Record<number, string>} */
@@ -21,6 +24,7 @@ const errorClasses = [
   [Ended, /^(SandboxEnded|SandboxFailed)$/],
   [Forbidden, /^(Forbidden|Unauthorized|DelegationRefused|MountNotGranted|MountNotPermitted|SandboxesDisabled)$/],
   [Forbidden, /^(SettingNotPermitted|FullRootNotAllowed|ProjectProtected|HostsNotPermitted|VolumeNotAllowed)$/],
+  [Lost, /^Lost$/],
   [ImageNotFound, /^ImageNotFound$/],
   [SnapshotNotFound, /^SnapshotNotFound$/],
   [SnapshotFailed, /^SuspensionFailed$/],
@@ -103,10 +107,11 @@ export async function request(transport, url, method, params, { headers, onProgr
  * @param {import("./front.js").Front} front @param {string} name @param {object} args @param {RequestOptions} options
  * @returns {Promise<import("./index.js").ToolResult>}
  */
-export async function call({ transport, url }, name, args, options) {
-  const named = { ...options, headers: { "Mcp-Name": name } };
+export async function call({ transport, url, files }, name, args, options) {
+  const named = { ...options, headers: { "Mcp-Name": name, ...(files.id && { [filesHeader]: files.id }) } };
   const result = await request(transport, mustExist(url), "tools/call", { name, arguments: args }, named);
   if (!result.isError) return result;
+  files.id = result._meta?.["sandbox.omnia/filesID"] ?? files.id;
   const message = result.content?.flatMap((/** @type {{text?: string}} */ part) => part.text ?? []).join("\n");
   throw errorFor(result._meta?.["sandbox.omnia/reason"] ?? "ToolError", message);
 }

@@ -121,7 +121,9 @@ export class Sandbox {
    */
   static async connect(runtime, session, options = {}) {
     const front = frontOf(runtime, session, tolerated("Sandbox.connect", options, connectOptions));
-    await new Acquisition(front, { timeout: options.timeout }).connect(gateway.mustExist(front.url));
+    const found = new Front(gateway.mustExist(front.url), front.transport);
+    await new Acquisition(found, { timeout: options.timeout }).create();
+    front.files = found.files;
     return new Sandbox(front, session);
   }
 
@@ -384,6 +386,7 @@ function infoOf(item) {
     createdAt: new Date(item.createdAt),
     ...(item.keepUntil && { keepUntil: new Date(item.keepUntil) }),
     ...(item.endAt && { endAt: new Date(item.endAt) }),
+    ...(item.retainedUntil && { retainedUntil: new Date(item.retainedUntil) }),
     ...(item.image && { image: item.image }),
     ...(item.cpu && { cpu: amount(item.cpu) }),
     ...(item.memory && { memory: Math.floor(amount(item.memory) / mib) }),

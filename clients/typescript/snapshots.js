@@ -102,6 +102,7 @@ export class Take {
       if (this.#latest || (this.#sent && !refused)) await this.#abandon();
       throw error;
     }
+    if (info.phase === "Ready" && info.message) process.emitWarning(`The snapshot is incomplete. ${info.message}`);
     if (info.phase !== "Failed") return snapshotOf(info);
     await discard(this.#front, info.id);
     const reason = info.reason ?? "Unknown";

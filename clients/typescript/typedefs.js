@@ -35,7 +35,7 @@
 
 /**
  * @typedef {object} WaitOptions
- * @property {boolean} [failOnLoss] Calls throw Lost once the sandbox has restarted or got a new pod.
+ * @property {boolean} [failOnLoss] All calls throw Lost after any restart, and not only the first after a loss of files.
  * @property {(text: string) => unknown} [onProgress] Hears what the sandbox waits for.
  * @property {AbortSignal} [signal] Cancels the wait.
  */
@@ -69,7 +69,7 @@
 
 /**
  * @typedef {object} SnapshotOptions
- * @property {boolean} [keep] Keeps the snapshot until it is deleted. Otherwise it expires if it is not used.
+ * @property {boolean} [keep] Keeps a snapshot without a name, which otherwise expires if it is not used.
  * @property {number} [timeout] How many seconds to wait for the snapshot. The default is 900.
  * @property {(text: string) => unknown} [onProgress] Hears how much is stored.
  * @property {AbortSignal} [signal] Cancels the snapshot.
@@ -86,7 +86,7 @@
  * @property {number | string} [memory]
  * @property {number | string} [disk]
  * @property {boolean} [network]
- * @property {boolean} [keep] Keeps the template until it is deleted. Otherwise it expires if it is not used.
+ * @property {boolean} [keep] Keeps a template without a name, which otherwise expires if it is not used.
  * @property {boolean} [cache] false runs the steps even if an equal build has done so.
  * @property {boolean} [start] false keeps ENTRYPOINT and CMD from running when a sandbox starts from the template.
  * @property {number} [timeout] After how many seconds the call throws NotReady. The default is 4500.
@@ -149,6 +149,7 @@
  * @property {Date} createdAt
  * @property {Date} [keepUntil]
  * @property {Date} [endAt]
+ * @property {Date} [retainedUntil] When a suspended sandbox is deleted with its files, unless it is resumed before.
  * @property {string} [image] An older server leaves it out.
  * @property {number} [cpu] The limit in cores.
  * @property {number} [memory] The limit in MiB.

@@ -2351,7 +2351,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_BuildStartSpec(ref common.Refe
 					},
 					"keep": {
 						SchemaProps: spec.SchemaProps{
-							Description: "keep keeps the template until it is deleted. Otherwise it expires as any snapshot does.",
+							Description: "keep keeps the template until it is deleted, even if it has no name.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -3007,7 +3007,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 					},
 					"evaluations": {
 						SchemaProps: spec.SchemaProps{
-							Description: "evaluations is for tasks that were written for Docker. A cpu, memory or disk that a request names is reserved in full, commands get none of the tool server's variables for convenience, tar skips the owners beyond the pod's user IDs, only the largest process is killed at the memory limit, and the providers for evaluation harnesses use Docker's defaults. It requires fullRoot.",
+							Description: "evaluations is for tasks that were written for Docker. A cpu, memory or disk that a request names is reserved in full, and the members of a group that name no cpu share the class's request. Commands get none of the tool server's variables for convenience, tar skips the owners beyond the pod's user IDs, only the largest process is killed at the memory limit, a full disk evicts the pod, and the providers for evaluation harnesses use Docker's defaults. It requires fullRoot.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -6408,6 +6408,12 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 							Ref:         ref(v1alpha1.Disruption{}.OpenAPIModelName()),
 						},
 					},
+					"lastLoss": {
+						SchemaProps: spec.SchemaProps{
+							Description: "lastLoss is the claim's status.lastLoss.",
+							Ref:         ref(v1alpha1.Disruption{}.OpenAPIModelName()),
+						},
+					},
 					"reason": {
 						SchemaProps: spec.SchemaProps{
 							Description: "reason is the reason of the claim's Ready condition.",
@@ -6757,7 +6763,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxBuildSpec(ref common.Re
 					},
 					"keep": {
 						SchemaProps: spec.SchemaProps{
-							Description: "keep keeps the template until it is deleted.",
+							Description: "keep keeps the template until it is deleted, even if it has no name.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -7430,6 +7436,18 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClaimStatus(ref common.
 							Ref:         ref(v1alpha1.Disruption{}.OpenAPIModelName()),
 						},
 					},
+					"lastLoss": {
+						SchemaProps: spec.SchemaProps{
+							Description: "lastLoss is the most recent disruption in which this claim's sandbox lost files; unset if there was none. A suspension is not a loss. It is marked as reported once a call has been refused because of it. Its at is a microsecond earlier than that disruption's, so that a touch can report either.",
+							Ref:         ref(v1alpha1.Disruption{}.OpenAPIModelName()),
+						},
+					},
+					"retainedUntil": {
+						SchemaProps: spec.SchemaProps{
+							Description: "retainedUntil is set while the sandbox is suspended, or stopped because its suspension fails. The claim is deleted with its files at this time, unless it is resumed before.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
 					"conditions": {
 						VendorExtensible: spec.VendorExtensible{
 							Extensions: spec.Extensions{
@@ -7652,7 +7670,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 					},
 					"evaluations": {
 						SchemaProps: spec.SchemaProps{
-							Description: "evaluations is for tasks that were written for Docker. A cpu, memory or disk that a request names is reserved in full, commands get none of the tool server's variables for convenience, tar skips the owners beyond the pod's user IDs, only the largest process is killed at the memory limit, and the providers for evaluation harnesses use Docker's defaults. It requires fullRoot.",
+							Description: "evaluations is for tasks that were written for Docker. A cpu, memory or disk that a request names is reserved in full, and the members of a group that name no cpu share the class's request. Commands get none of the tool server's variables for convenience, tar skips the owners beyond the pod's user IDs, only the largest process is killed at the memory limit, a full disk evicts the pod, and the providers for evaluation harnesses use Docker's defaults. It requires fullRoot.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -8519,6 +8537,18 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxInfo(ref common.Referen
 							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
 						},
 					},
+					"retainedUntil": {
+						SchemaProps: spec.SchemaProps{
+							Description: "retainedUntil is the claim's status.retainedUntil.",
+							Ref:         ref(metav1.Time{}.OpenAPIModelName()),
+						},
+					},
+					"lastLoss": {
+						SchemaProps: spec.SchemaProps{
+							Description: "lastLoss is the claim's status.lastLoss.",
+							Ref:         ref(v1alpha1.Disruption{}.OpenAPIModelName()),
+						},
+					},
 					"suspendAtEnd": {
 						SchemaProps: spec.SchemaProps{
 							Description: "suspendAtEnd is true if the claim has spec.suspendAtEnd and its class supports suspension.",
@@ -8622,7 +8652,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxInfo(ref common.Referen
 			},
 		},
 		Dependencies: []string{
-			v1alpha1.SandboxSettings{}.OpenAPIModelName(), v1alpha1.VolumeMount{}.OpenAPIModelName(), resource.Quantity{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
+			v1alpha1.Disruption{}.OpenAPIModelName(), v1alpha1.SandboxSettings{}.OpenAPIModelName(), v1alpha1.VolumeMount{}.OpenAPIModelName(), resource.Quantity{}.OpenAPIModelName(), metav1.MicroTime{}.OpenAPIModelName(), metav1.Time{}.OpenAPIModelName()},
 	}
 }
 
@@ -10252,14 +10282,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxSnapshotSpec(ref common
 					},
 					"keep": {
 						SchemaProps: spec.SchemaProps{
-							Description: "keep keeps the snapshot until it is deleted.",
+							Description: "keep keeps the snapshot until it is deleted. That is the default if it has a name.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"ttlSeconds": {
 						SchemaProps: spec.SchemaProps{
-							Description: "ttlSeconds is how long the snapshot stays after it was last used. Defaults to the server's --snapshot-ttl.",
+							Description: "ttlSeconds is how long the snapshot stays after it was last used. Without a name, it defaults to the server's --snapshot-ttl.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
@@ -11086,7 +11116,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxTouchSpec(ref common.Re
 					},
 					"reportedDisruption": {
 						SchemaProps: spec.SchemaProps{
-							Description: "reportedDisruption marks the claim's lastDisruption as reported, if it equals lastDisruption.at.",
+							Description: "reportedDisruption marks the claim's lastDisruption or lastLoss as reported, whichever has this time as its at. A loss is marked also while the claim is suspended, although the touch is then refused.",
 							Ref:         ref(metav1.MicroTime{}.OpenAPIModelName()),
 						},
 					},
@@ -12427,14 +12457,14 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SnapshotTakeSpec(ref common.Re
 					},
 					"keep": {
 						SchemaProps: spec.SchemaProps{
-							Description: "keep keeps the snapshot until it is deleted.",
+							Description: "keep keeps the snapshot until it is deleted. That is the default if it has a name.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"ttlSeconds": {
 						SchemaProps: spec.SchemaProps{
-							Description: "ttlSeconds is how long the snapshot stays after it was last used (at least 60). Defaults to the server's --snapshot-ttl.",
+							Description: "ttlSeconds is how long the snapshot stays after it was last used (at least 60). Without a name, it defaults to the server's --snapshot-ttl.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
@@ -12686,7 +12716,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Suspension(ref common.Referenc
 					},
 					"due": {
 						SchemaProps: spec.SchemaProps{
-							Description: "due is true if the sandbox was idle or had reached its endAt. The claim then ends if no attempt succeeds. If a caller has requested the suspension, the sandbox continues instead.",
+							Description: "due is true if the sandbox was idle or had reached its endAt. If an attempt fails, the sandbox then stays stopped. If a caller has requested the suspension, the sandbox continues instead.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},

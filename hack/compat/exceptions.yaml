@@ -27,3 +27,26 @@
   reason: The server refuses such a claim instead of warning of it. No page for users has shown this function.
   changes:
     - "go: pkg/lifecycle.SuspensionUnavailable: removed"
+- releases: ["20080774", 8befc828, "37399263"]
+  reason: A sandbox whose suspension fails keeps its pod for its whole retention, so there is no time to set.
+  changes:
+    - "commands: sandbox-apiserver --suspension-retry-time: removed"
+    - "go: pkg/apiserver.SnapshotOptions.SuspensionRetryTime: removed"
+    - "go: pkg/controller/setup.Snapshots.SuspensionRetryTime: removed"
+    - "go: pkg/lifecycle.SnapshotLimits.SuspensionRetryTime: removed"
+    - "go: pkg/lifecycle.SuspensionFacts.RetryTime: removed"
+- releases: ["20080774", 8befc828, "37399263"]
+  reason: No page for users has shown these names of the server and the tool server.
+  changes:
+    - "go: pkg/lifecycle.KnownToBeOpen: changed from func(github.com/altairalabs/omnia-sandboxes/pkg/canary.Enforcement, []Widening) Obstacle to func(bool, []Widening) Obstacle"
+    - "go: pkg/lifecycle.Places.SurplusAsleep: removed"
+    - "go: pkg/lifecycle.Sleep.Retention: changed from time.Duration to Retention"
+    - "go: pkg/lifecycle.Sleep.StoreSince: removed"
+    - "go: pkg/toolserver/process.Started: removed"
+- releases: ["37399263"]
+  reason: No page for users has shown these names of the tool server.
+  changes:
+    - "go: pkg/toolserver/build.Network.AddRefusals: removed"
+    - "go: pkg/toolserver/front.Config.Network: removed"
+    - "go: pkg/toolserver/front.Front.Network: removed"
+    - "go: pkg/toolserver/front.Network: removed"

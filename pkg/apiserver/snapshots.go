@@ -22,32 +22,29 @@ type SnapshotOptions struct {
 	MaxSize, NamespaceSize resource.QuantityValue
 	NamespaceCount         int
 	Timeout, TTL           time.Duration
-	SuspensionRetryTime    time.Duration
 	BuildTimeout           time.Duration
 	TokenFile              string
 }
 
 func defaultSnapshotOptions() SnapshotOptions {
 	return SnapshotOptions{
-		MaxSize:             resource.QuantityValue{Quantity: resource.MustParse("5Gi")},
-		NamespaceSize:       resource.QuantityValue{Quantity: resource.MustParse("10Gi")},
-		NamespaceCount:      1000,
-		Timeout:             10 * time.Minute,
-		TTL:                 168 * time.Hour,
-		SuspensionRetryTime: time.Hour,
-		BuildTimeout:        time.Hour,
-		TokenFile:           "/var/run/secrets/sandbox.omnia/snapshot-store/token",
+		MaxSize:        resource.QuantityValue{Quantity: resource.MustParse("5Gi")},
+		NamespaceSize:  resource.QuantityValue{Quantity: resource.MustParse("10Gi")},
+		NamespaceCount: 1000,
+		Timeout:        10 * time.Minute,
+		TTL:            168 * time.Hour,
+		BuildTimeout:   time.Hour,
+		TokenFile:      "/var/run/secrets/sandbox.omnia/snapshot-store/token",
 	}
 }
 
 func (o *SnapshotOptions) addFlags(fs *pflag.FlagSet) {
 	fs.Var(&o.MaxSize, "snapshot-max-size", "Maximum size of one snapshot's compressed archive.")
-	fs.Var(&o.NamespaceSize, "snapshot-namespace-size", "Maximum size of all snapshots of a namespace together.")
+	fs.Var(&o.NamespaceSize, "snapshot-namespace-size",
+		"Maximum size of all snapshots of a namespace together. Only suspensions may use the last fifth.")
 	fs.IntVar(&o.NamespaceCount, "snapshot-namespace-count", o.NamespaceCount, "How many snapshots a namespace may have.")
 	fs.DurationVar(&o.Timeout, "snapshot-timeout", o.Timeout, "How long taking or restoring a snapshot may take.")
-	fs.DurationVar(&o.TTL, "snapshot-ttl", o.TTL, "How long a snapshot stays after it was last used, unless it is kept.")
-	fs.DurationVar(&o.SuspensionRetryTime, "suspension-retry-time", o.SuspensionRetryTime,
-		"How long the snapshot of a sandbox that is idle or has reached its endAt is retried, before the sandbox ends.")
+	fs.DurationVar(&o.TTL, "snapshot-ttl", o.TTL, "How long a snapshot without a name stays after it was last used.")
 	fs.DurationVar(&o.BuildTimeout, "build-timeout", o.BuildTimeout,
 		"How long the build of a template may wait for its sandbox and run its steps.")
 	fs.StringVar(&o.TokenFile, "snapshot-store-token-file", o.TokenFile,
@@ -72,9 +69,6 @@ func (o *SnapshotOptions) validate() []error {
 	if o.TTL < time.Minute {
 		errs = append(errs, fmt.Errorf("--snapshot-ttl is %s: it must be at least 1m", o.TTL))
 	}
-	if o.SuspensionRetryTime < time.Second {
-		errs = append(errs, fmt.Errorf("--suspension-retry-time is %s: it must be at least 1s", o.SuspensionRetryTime))
-	}
 	if o.BuildTimeout < time.Second {
 		errs = append(errs, fmt.Errorf("--build-timeout is %s: it must be at least 1s", o.BuildTimeout))
 	}
@@ -84,7 +78,7 @@ func (o *SnapshotOptions) validate() []error {
 func (o *SnapshotOptions) forControllers() setup.Snapshots {
 	limits := lifecycle.SnapshotLimits{
 		MaxBytes: o.MaxSize.Value(), NamespaceBytes: o.NamespaceSize.Value(), Timeout: o.Timeout, TTL: o.TTL,
-		SuspensionRetryTime: o.SuspensionRetryTime, BuildTimeout: o.BuildTimeout, NamespaceCount: o.NamespaceCount,
+		BuildTimeout: o.BuildTimeout, NamespaceCount: o.NamespaceCount,
 	}
 	return setup.Snapshots{SnapshotLimits: limits, TokenFile: o.TokenFile}
 }

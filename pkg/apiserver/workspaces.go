@@ -60,7 +60,9 @@ func (o *WorkspaceOptions) addFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.JWKS, "delegation-jwks", o.JWKS, "URL of the signing keys (JWKS) of --delegation-issuer.")
 	fs.DurationVar(&o.SessionRetention, "session-retention", o.SessionRetention,
 		"How long a session's WorkspaceDirectory and files are kept after its last claim, if there is no session-api to ask whether the session still exists. "+
-			"Suspended claims and ended AgentSessions are kept for the same time.")
+			"Ended AgentSessions are kept for the same time.")
+	fs.DurationVar(&o.SuspensionRetention, "suspension-retention", o.SuspensionRetention,
+		"How long a suspended sandbox is kept. The default is 30 days, or --session-retention if that is longer.")
 	fs.IntVar(&o.MaxDirectories, "max-workspace-directories", o.MaxDirectories, "How many WorkspaceDirectories a namespace may have.")
 	fs.IntVar(&o.VersionsKept, "project-versions-kept", o.VersionsKept, "How many promotions of a project can be undone.")
 	fs.Int64Var(&o.Limits.Files, "project-max-files", o.Limits.Files, "Maximum number of files in a project that is copied or compared.")
@@ -89,6 +91,7 @@ func (o *WorkspaceOptions) validate() []error {
 		errs = append(errs, fmt.Errorf("--delegation-jwks is %q: give a URL that begins with https:// or http://", o.JWKS))
 	}
 	positive := map[string]bool{
+		"suspension-retention": o.SuspensionRetention >= 0,
 		"mount-check-interval": o.CheckInterval > 0, "session-retention": o.SessionRetention > 0, "max-workspace-directories": o.MaxDirectories > 0,
 		"project-versions-kept": o.VersionsKept > 0, "project-max-files": o.Limits.Files > 0, "project-max-bytes": o.MaxBytes.Sign() > 0,
 		"promotion-max-files": o.Limits.Changes > 0, "max-workspace-pods": o.MaxPods > 0,

@@ -30,6 +30,8 @@ type Fork struct {
 	// Spec acquires the fork again, also as a Handle. It has MustExist, so a fork that has ended is not replaced by an
 	// empty sandbox.
 	Spec v1alpha1.SandboxAcquireSpec `json:"spec"`
+	// Omitted is a sentence that names the paths of the source which the fork lacks; empty if it lacks none.
+	Omitted string `json:"omitted,omitempty"`
 }
 
 // WithAcquireOptions makes Fork acquire each fork with these options. Their callbacks are called concurrently.
@@ -55,6 +57,7 @@ func (s *Sandbox) Fork(ctx context.Context, count int, opts ...SnapshotOption) (
 	acquireOpts := newSnapshotOptions(opts).acquire
 	group, groupCtx := errgroup.WithContext(ctx)
 	for i := range forks {
+		forks[i].Omitted = snapshot.Message
 		forks[i].Spec = v1alpha1.SandboxAcquireSpec{
 			AgentRuntime: s.runtime, SessionID: "fork-" + strings.ToLower(rand.Text()), Handle: snapshot.Origin.Handle,
 			MustExist: true,

@@ -165,6 +165,10 @@ func (f Facts) details() (out []Detail) {
 	} else if ref := status.SnapshotRef; ref != nil {
 		add("Saved", "%s ago, as snapshot %s", duration.HumanDuration(f.Now.Sub(ref.TakenAt.Time)), ref.Name)
 	}
+	if until := status.RetainedUntil; until != nil {
+		add("Retained", "for another %s, until %s. It is then deleted with its files",
+			duration.HumanDuration(until.Sub(f.Now)), until.UTC().Format(time.RFC3339))
+	}
 	if last := status.LastDisruption; last != nil {
 		add("Disrupted", "%s ago (%s): %s", duration.HumanDuration(f.Now.Sub(last.At.Time)), last.Reason, last.Notice())
 	}

@@ -2,6 +2,8 @@ package lifecycle
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"k8s.io/utils/ptr"
 
@@ -85,4 +87,42 @@ func RegistryMissing(runtime *omniav1alpha1.AgentRuntime) string {
 	}
 	return fmt.Sprintf("AgentRuntime %s/%s has no ToolRegistry: set its spec.toolRegistryRef to a ToolRegistry in the same namespace that declares the "+
 		"sandbox", runtime.Namespace, runtime.Name)
+}
+
+// maxNamed is how many claims a message names.
+const maxNamed = 5
+
+// nameOverdue adds to the message of each claim that waits for capacity which stopped sandboxes hold it. They do not end
+// until their retention is over.
+func (p Places) nameOverdue(placements []Placement) {
+	waits := func(placement Placement) bool { return placement.Verdict.Reason == v1alpha1.ReasonCeilingReached }
+	if !slices.ContainsFunc(placements, waits) {
+		return
+	}
+	var names []string
+	note := func(claim *v1alpha1.SandboxClaim) {
+		if Overdue(claim) {
+			names = append(names, claim.Name)
+		}
+	}
+	for _, claim := range p.Claims {
+		note(claim)
+	}
+	for _, settled := range p.Settled {
+		note(settled.Claim)
+	}
+	if len(names) == 0 {
+		return
+	}
+	slices.Sort(names)
+	if more := len(names) - maxNamed; more > 0 {
+		names = append(names[:maxNamed], fmt.Sprintf("and %d more", more))
+	}
+	held := ". These claims keep their stopped pods, because their suspension fails: " + strings.Join(names, ", ") +
+		". See kubectl sandbox why, or release them"
+	for i := range placements {
+		if waits(placements[i]) {
+			placements[i].Verdict.Message += held
+		}
+	}
 }

@@ -146,7 +146,7 @@ func (f TemplateFacts) planName(name string, current []*v1alpha1.SandboxSnapshot
 		return name != "" && s.Spec.Name == name && s.Spec.RequestedAt.After(f.Build.Status.StartedAt.Time)
 	})
 	serves := func(s *v1alpha1.SandboxSnapshot) bool {
-		return f.isEqual(s) && s.Spec.Name == name && (s.Spec.Keep || !f.Build.Spec.Keep) &&
+		return f.isEqual(s) && s.Spec.Name == name && (s.IsKept() || name == "" && !f.Build.Spec.Keep) &&
 			(!s.Template().Evictable || f.Build.Spec.Evictable)
 	}
 	existing := find(current, serves)

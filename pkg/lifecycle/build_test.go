@@ -115,6 +115,10 @@ func TestPlanTemplate_CopiesForFurtherNames_AndForKeep(t *testing.T) {
 
 	next := runningBuild("next", "one")
 	next.Spec.Keep = true
+	assert.Equal(t, "done", describePlan(planOf(next, first)), "a name keeps it anyway")
+
+	first, next = nextTemplate(runningBuild("own")), runningBuild("next")
+	next.Spec.Keep = true
 	assert.Equal(t, "copy", describePlan(planOf(next, first)))
 	next.Spec.Recipe.SkipCache = true
 	assert.Equal(t, "steps", describePlan(planOf(next, first)))

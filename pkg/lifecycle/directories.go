@@ -20,8 +20,6 @@ const (
 	RemovalDelay = 15 * time.Second
 	// answerRetention is for how long a version stays after its undo or retry has ended, because the caller asks at its URL how that went.
 	answerRetention = time.Minute
-	// retryRetention is for how long work is kept whose promotion before an end did not complete.
-	retryRetention = 168 * time.Hour
 )
 
 // Files is all that owns directories on the workspace volume of one namespace. It decides what happens to them next, and does not change the objects.
@@ -104,11 +102,6 @@ func (f Files) Needed() sets.Set[string] {
 // awaitsRetry says whether a version stands for work that would be lost: it belongs to the end of a claim, and neither it nor a later one promoted all.
 func (f Files) awaitsRetry(version *v1alpha1.ProjectVersion) bool {
 	if version.Spec.Due == nil || !Retriable(version) || version.DeletionTimestamp != nil {
-		return false
-	}
-	// Work that needs approval is never dropped before it has been proposed.
-	if f.Now.Sub(version.Status.EndedAt.Time) >= retryRetention &&
-		f.Projects.RulesFor(version.Spec.Project).Guard == nil {
 		return false
 	}
 	return !slices.ContainsFunc(f.Versions, func(later *v1alpha1.ProjectVersion) bool {

@@ -74,6 +74,7 @@ func removable(f Files) (paths []string) {
 }
 
 func TestRemovable_TheDirectoryOfAnEndedSandbox(t *testing.T) {
+	const year = 365 * 24 * time.Hour
 	unpromoted := numbered(2, forced, tooLarge)
 	for name, tt := range map[string]struct {
 		versions versionList
@@ -81,10 +82,9 @@ func TestRemovable_TheDirectoryOfAnEndedSandbox(t *testing.T) {
 		goes     bool
 	}{
 		"promoted: goes":                     {versionList{numbered(1, forced, placed)}, 0, true},
-		"a promotion waits: stays":           {versionList{numbered(1)}, 2 * retryRetention, false},
+		"a promotion waits: stays":           {versionList{numbered(1)}, year, false},
 		"a sync was refused: goes":           {versionList{numbered(1, tooLarge)}, 0, true},
-		"not promoted before its end: stays": {versionList{numbered(1, placed), unpromoted}, retryRetention - 1, false},
-		"a week later: goes":                 {versionList{unpromoted}, retryRetention, true},
+		"not promoted before its end: stays": {versionList{numbered(1, placed), unpromoted}, year, false},
 		"that version was deleted: goes":     {versionList{unremoved(unpromoted.DeepCopy())}, 0, true},
 		"a retry completed: goes":            {versionList{unpromoted, numbered(3, placed)}, 0, true},
 		"a retry was refused: stays":         {versionList{unpromoted, numbered(3, tooLarge)}, 0, false},

@@ -65,17 +65,39 @@ func Suspended(s *v1alpha1.Sandbox, now time.Time) *v1alpha1.Disruption {
 
 // NoteDisruption records on a claim that it has another Sandbox than before, or what has happened to its Sandbox.
 func NoteDisruption(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, now time.Time) {
-	status := &claim.Status
 	switch {
 	case hadAnother(claim, s):
-		status.LastDisruption = following(claim, &v1alpha1.Disruption{
+		record(claim, &s.Spec.Class, &v1alpha1.Disruption{
 			Reason: v1alpha1.ReasonSandboxReplaced, Message: "The sandbox was deleted, and replaced by a new one.",
 			Kept: mountedFolders(claim, &s.Spec.Class), At: metav1.MicroTime{Time: now},
 		})
 	case !KnowsDisruption(claim, s):
-		status.LastDisruption = following(claim, s.Status.LastDisruption.DeepCopy())
+		record(claim, &s.Spec.Class, s.Status.LastDisruption.DeepCopy())
 	}
-	status.SandboxUID = s.UID
+	claim.Status.SandboxUID = s.UID
+}
+
+func record(claim *v1alpha1.SandboxClaim, class *v1alpha1.SandboxClassSpec, next *v1alpha1.Disruption) {
+	next.RestoredTo = restoredTo(claim)
+	if losesFiles(next, class) {
+		claim.Status.LastLoss = next.DeepCopy()
+		claim.Status.LastLoss.At.Time = next.At.Add(-time.Microsecond) // a refusal and a notice are reported separately
+	}
+	claim.Status.LastDisruption = following(claim, next)
+}
+
+// losesFiles reports whether a disruption has cost any files. With a read-only root, a sandbox can write only to its
+// volumes, which usually survive a restart.
+func losesFiles(d *v1alpha1.Disruption, class *v1alpha1.SandboxClassSpec) bool {
+	if d.Reason == v1alpha1.ReasonSuspended {
+		return false
+	}
+	if class.Filesystem == nil || !class.Filesystem.ReadOnlyRoot || !slices.Contains(d.Kept, "/tmp") {
+		return true
+	}
+	return slices.ContainsFunc(class.Filesystem.Scratch, func(v v1alpha1.ScratchVolume) bool {
+		return !slices.Contains(d.Kept, path.Clean(v.MountPath))
+	})
 }
 
 // KnowsDisruption reports whether NoteDisruption would find nothing new.
@@ -89,7 +111,6 @@ func hadAnother(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) bool {
 
 // following returns a claim's next disruption, with what the agent has not yet been told of the earlier one.
 func following(claim *v1alpha1.SandboxClaim, next *v1alpha1.Disruption) *v1alpha1.Disruption {
-	next.RestoredTo = restoredTo(claim)
 	earlier := claim.Status.LastDisruption
 	if !earlier.Unreported() {
 		return next

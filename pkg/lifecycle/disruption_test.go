@@ -48,6 +48,30 @@ func TestNoteDisruption(t *testing.T) {
 	}
 }
 
+func TestNoteDisruption_RecordsALoss_OnlyIfFilesAreGone(t *testing.T) {
+	scratch := []v1alpha1.ScratchVolume{{MountPath: "/work/"}}
+	for name, tt := range map[string]struct {
+		readOnlyRoot bool
+		reason       string
+		kept         []string
+		lost         bool
+	}{
+		"a new pod":                       {true, v1alpha1.ReasonPodLost, nil, true},
+		"a restart that keeps all":        {true, v1alpha1.ReasonRestarted, []string{"/work", "/tmp"}, false},
+		"a restart that empties a volume": {true, v1alpha1.ReasonRestarted, []string{"/tmp"}, true},
+		"a restart with a writable root":  {false, v1alpha1.ReasonRestarted, []string{"/work", "/tmp"}, true},
+		"a suspension":                    {false, v1alpha1.ReasonSuspended, nil, false},
+	} {
+		claim, s := &v1alpha1.SandboxClaim{}, &v1alpha1.Sandbox{}
+		s.Spec.Class.Filesystem = &v1alpha1.Filesystem{ReadOnlyRoot: tt.readOnlyRoot, Scratch: scratch}
+		s.Status.LastDisruption = &v1alpha1.Disruption{Reason: tt.reason, Kept: tt.kept}
+		NoteDisruption(claim, s, time.Time{})
+		s.Status.LastDisruption = Suspended(s, time.Unix(1000, 0))
+		NoteDisruption(claim, s, time.Time{})
+		assert.Equal(t, tt.lost, claim.Status.LastLoss != nil, name)
+	}
+}
+
 func TestEnding_SaysWhy(t *testing.T) {
 	now := time.Unix(10000, 0)
 	for want, status := range map[string]v1alpha1.SandboxClaimStatus{

@@ -86,7 +86,7 @@ const (
 	ExpiredIdle    ExpiryCause = "Idle"                           // it was Bound, and not used for the runtime's idleTimeout
 	ExpiredPending ExpiryCause = v1alpha1.ReasonSandboxNeverReady // it was Pending for too long
 	ExpiredQueued  ExpiryCause = v1alpha1.ReasonQueueWaitExceeded // it was Queued for too long
-	ExpiredAsleep  ExpiryCause = "SuspendedExpired"               // it slept for the whole retention, or its runtime has too many that sleep
+	ExpiredAsleep  ExpiryCause = "SuspendedExpired"               // it was suspended for the whole retention
 	ExpiredUnsaved ExpiryCause = "SuspensionFailed"               // its suspension was due, and the last attempt has failed
 	ExpiredGroup   ExpiryCause = "GroupEnded"                     // another member of its group has ended or failed
 	ExpiredUnfit   ExpiryCause = "GroupDoesNotFit"                // the cluster cannot hold all pods of its group

@@ -208,6 +208,7 @@ func (p Places) Decide() Decision {
 		}
 		out.Placements = append(out.Placements, placement)
 	}
+	p.nameOverdue(out.Placements)
 	out.Delete = append(out.Delete, free.drop(lacking-room-ending-len(out.Delete))...)
 	roomSoon := max(room+ending+len(out.Delete), 0)
 	if lacking > 0 {

@@ -32,9 +32,26 @@ const (
 type SnapshotLimits struct {
 	MaxBytes, NamespaceBytes int64
 	Timeout, TTL             time.Duration
-	SuspensionRetryTime      time.Duration
 	BuildTimeout             time.Duration
 	NamespaceCount           int
+}
+
+// BytesFor returns how large a namespace's snapshots may become together by adding this one.
+func (l SnapshotLimits) BytesFor(snapshot *v1alpha1.SandboxSnapshot) int64 {
+	if snapshot.Spec.Suspension {
+		return l.NamespaceBytes
+	}
+	return l.NamespaceBytes - l.NamespaceBytes/snapshotapi.SuspensionReserve
+}
+
+// DescribeBytesFor explains the result of BytesFor.
+func (l SnapshotLimits) DescribeBytesFor(snapshot *v1alpha1.SandboxSnapshot) string {
+	const flag = "the server's --snapshot-namespace-size"
+	size := units.FormatSize(l.BytesFor(snapshot))
+	if snapshot.Spec.Suspension {
+		return fmt.Sprintf("%s (%s)", size, flag)
+	}
+	return fmt.Sprintf("%s (%s, less a fifth that is reserved for suspensions)", size, flag)
 }
 
 // SnapshotID returns the object name of the snapshot that a request is about.
@@ -170,6 +187,9 @@ type SnapshotFacts struct {
 func (f SnapshotFacts) NextStatus() v1alpha1.SandboxSnapshotStatus {
 	status, transfer := f.Snapshot.Status, ptr.Deref(f.Transfer, Transfer{})
 	switch {
+	case status.Phase == v1alpha1.SnapshotReady && f.Snapshot.IsKept():
+		status.ExpiresAt = nil // before 0.7.0, a name did not keep a snapshot
+		return status
 	case status.Phase == v1alpha1.SnapshotReady && f.InUse:
 		return f.renewed()
 	case status.Phase.Ended(), f.Snapshot.IsUpload(): // the replica that receives an upload writes its status
@@ -178,10 +198,10 @@ func (f SnapshotFacts) NextStatus() v1alpha1.SandboxSnapshotStatus {
 		return f.failed(transfer.Failure.Reason, transfer.Failure.Message)
 	case status.Phase == v1alpha1.SnapshotRunning && f.Transfer == nil:
 		return f.failed(v1alpha1.ReasonInterrupted, "the server was restarted while it took the snapshot: take it again")
-	case f.OtherBytes+max(transfer.Bytes, 1) > f.Limits.NamespaceBytes:
-		return f.failed(v1alpha1.ReasonStoreFull, fmt.Sprintf("the snapshots of a namespace may take %s (the server's "+
-			"--snapshot-namespace-size), and the others take %s: delete some, and end the sandboxes that started from them",
-			units.FormatSize(f.Limits.NamespaceBytes), units.FormatSize(f.OtherBytes)))
+	case f.OtherBytes+max(transfer.Bytes, 1) > f.Limits.BytesFor(f.Snapshot):
+		return f.failed(v1alpha1.ReasonStoreFull, fmt.Sprintf("the snapshots of a namespace may take %s, and the others "+
+			"take %s: delete some, and end the sandboxes that are suspended or have started from them",
+			f.Limits.DescribeBytesFor(f.Snapshot), units.FormatSize(f.OtherBytes)))
 	case transfer.Done:
 		return v1alpha1.SandboxSnapshotStatus{
 			Phase: v1alpha1.SnapshotReady, Reason: v1alpha1.ReasonStored, Message: clipped(transfer.Warning),
@@ -211,7 +231,7 @@ func (f SnapshotFacts) ttl() time.Duration {
 
 // expiry returns when a snapshot expires that is last used after this time; nil if it is kept.
 func (f SnapshotFacts) expiry(usedFor time.Duration) *metav1.Time {
-	if f.Snapshot.Spec.Keep {
+	if f.Snapshot.IsKept() {
 		return nil
 	}
 	return &metav1.Time{Time: f.Now.Add(usedFor + f.ttl()).Truncate(time.Second)}

@@ -22,6 +22,8 @@ type SnapshotUsage struct {
 	Evictable []*v1alpha1.SandboxSnapshot
 	// count is how many snapshots count against SnapshotLimits.NamespaceCount.
 	count int
+	// snapshot is the new one.
+	snapshot *v1alpha1.SandboxSnapshot
 }
 
 // UsageBeside returns the usage that limits a snapshot. The claims matter only if one IsEvictable.
@@ -38,7 +40,7 @@ func UsageBeside(snapshot *v1alpha1.SandboxSnapshot, all []*v1alpha1.SandboxSnap
 			inUse[other.Spec.CopyOf.Name] = true
 		}
 	}
-	var usage SnapshotUsage
+	usage := SnapshotUsage{snapshot: snapshot}
 	for _, other := range all {
 		switch {
 		case !CountsAgainst(snapshot, other):
@@ -63,7 +65,7 @@ func IsEvictable(s *v1alpha1.SandboxSnapshot) bool {
 
 // ToEvict returns the templates that must go for a new snapshot of this size.
 func (u SnapshotUsage) ToEvict(size int64, limits SnapshotLimits) []*v1alpha1.SandboxSnapshot {
-	excessBytes := u.Bytes + size - limits.NamespaceBytes
+	excessBytes := u.Bytes + size - limits.BytesFor(u.snapshot)
 	for _, template := range u.Evictable {
 		excessBytes += template.Status.Bytes
 	}

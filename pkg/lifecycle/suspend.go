@@ -25,8 +25,9 @@ import (
 //
 // So a claim that has begun to sleep is never Bound to its old pod again, and a new leader sees from the two objects what is left to do.
 
-// MaxAsleep is how many claims of a runtime may sleep. Each keeps the address of a Service and space in the store, which all runtimes share. It does not
-// depend on maxConcurrent, because lowering that must cost no files.
+// MaxAsleep is the number of suspended claims at which a runtime refuses requests that lead to more. Each keeps the
+// address of a Service and space in the store, which all runtimes share. Sandboxes that already run are still suspended
+// when they are idle, because nobody could be told of a refusal.
 const MaxAsleep = 1000
 
 // Asleep says whether a claim's sandbox is suspended, or about to be, and nobody has asked for it since.
@@ -61,6 +62,7 @@ func Wake(claim *v1alpha1.SandboxClaim, now time.Time) bool {
 	}
 	claim.Status.WokenAt = &metav1.MicroTime{Time: now}
 	claim.Status.AwaitingCaller = true
+	claim.Status.RetainedUntil = nil
 	apimeta.RemoveStatusCondition(&claim.Status.Conditions, v1alpha1.ConditionResumeFailed)
 	SetStatus(claim, pending(v1alpha1.ReasonResuming, "the sandbox was suspended, and gets a new pod once its earlier one has ended"), *claim.Status.WokenAt)
 	return true
@@ -85,9 +87,29 @@ func maySleep(s *v1alpha1.Sandbox) bool {
 type Sleep struct {
 	Sandbox   *v1alpha1.Sandbox // the claim's; nil if it has none
 	Abandoned bool              // the claim waits to wake, and its wait lease has run out
-	Retention time.Duration
+	Retention Retention
+}
+
+// Retention is how long the files of a suspended claim are kept.
+type Retention struct {
+	Duration time.Duration
 	// StoreSince is when the store was accepted in place of another. The claim may have been used until then, whatever it says.
 	StoreSince time.Time
+}
+
+// End returns when a claim is deleted that is suspended, or whose due suspension has failed; nil for any other claim.
+func (r Retention) End(claim *v1alpha1.SandboxClaim) *metav1.Time {
+	switch {
+	case Overdue(claim):
+		return &metav1.Time{Time: claim.Status.Suspension.Deadline.Truncate(time.Second)}
+	case Asleep(claim) && claim.Status.LastUsedAt != nil:
+		return &metav1.Time{Time: r.after(claim.Status.LastUsedAt.Time).Truncate(time.Second)}
+	}
+	return nil
+}
+
+func (r Retention) after(suspendedAt time.Time) time.Time {
+	return slices.MaxFunc([]time.Time{suspendedAt, r.StoreSince}, time.Time.Compare).Add(r.Duration)
 }
 
 // Expire is the package's Expire, except that a claim that may sleep ends only by its release or after the retention.
@@ -116,7 +138,7 @@ func (s Sleep) expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.Agent
 	case expiry.Stop != nil:
 		expiry.Stop.Suspend = suspendsAtEnd(claim) || wasWoken(claim) && claim.Status.Phase != v1alpha1.PhaseBound
 	case Asleep(claim) && claim.Status.LastUsedAt != nil:
-		end := slices.MaxFunc([]time.Time{claim.Status.LastUsedAt.Time, s.StoreSince}, time.Time.Compare).Add(s.Retention)
+		end := s.Retention.after(claim.Status.LastUsedAt.Time)
 		if left := end.Sub(now); left > 0 {
 			return Expiry{}, min(cmp.Or(after, left), left)
 		}
@@ -155,18 +177,4 @@ func (p Places) wake(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, free *st
 // wantsPlace says whether a claim needs a place for the Sandbox that it has.
 func wantsPlace(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) bool {
 	return s.AtRest() && s.DeletionTimestamp == nil && !Asleep(claim)
-}
-
-// SurplusAsleep gives the sleeping claims beyond MaxAsleep that were not used for longest. They are deleted before their retention is over.
-func (p Places) SurplusAsleep() []*v1alpha1.SandboxClaim {
-	if len(p.Claims) <= MaxAsleep {
-		return nil
-	}
-	asleep := slices.DeleteFunc(slices.Clone(p.Claims), func(c *v1alpha1.SandboxClaim) bool {
-		return !Asleep(c) || c.DeletionTimestamp != nil || c.Status.LastUsedAt == nil
-	})
-	slices.SortFunc(asleep, func(a, b *v1alpha1.SandboxClaim) int {
-		return cmp.Or(a.Status.LastUsedAt.Compare(b.Status.LastUsedAt.Time), byAge(a, b))
-	})
-	return asleep[:max(len(asleep)-MaxAsleep, 0)]
 }

@@ -20,6 +20,8 @@ const (
 	interruptedDelay    = time.Second
 	// The delay between the further attempts of a due suspension doubles from the first of these to the second.
 	minRetryDelay, maxRetryDelay = 10 * time.Second, 5 * time.Minute
+	// After the first slowRetryDelay, that is the delay. Each attempt may read the sandbox's whole disk.
+	slowRetryDelay = time.Hour
 )
 
 // Saving reports whether a claim is suspended as soon as its snapshot is Ready.
@@ -30,6 +32,11 @@ func Saving(claim *v1alpha1.SandboxClaim) bool {
 // Overdue reports whether a claim's due suspension has failed, so that its sandbox only lets files be read or removed.
 func Overdue(claim *v1alpha1.SandboxClaim) bool {
 	return claim.Status.Suspension != nil && claim.Status.Suspension.Deadline != nil
+}
+
+// Retrying reports whether another attempt at an Overdue suspension has begun.
+func Retrying(claim *v1alpha1.SandboxClaim, now time.Time) bool {
+	return Overdue(claim) && Saving(claim) && !claim.Status.Suspension.AttemptAt.After(now)
 }
 
 // SuspensionAborted reports whether a requested suspension has failed, and its processes have yet to continue.
@@ -68,6 +75,10 @@ func setWarning(claim *v1alpha1.SandboxClaim, condition, reason, message string,
 
 // RequestSuspension records that a caller asks for a claim's suspension, and reports whether that changed the claim.
 func RequestSuspension(claim *v1alpha1.SandboxClaim, class *v1alpha1.SandboxClassSpec, now time.Time) bool {
+	if Overdue(claim) && Saving(claim) && !Retrying(claim, now) {
+		claim.Status.Suspension.AttemptAt = &metav1.MicroTime{Time: now} // the caller may have removed the cause
+		return true
+	}
 	if class.Snapshots {
 		return BeginSuspension(claim, false, now)
 	}
@@ -126,8 +137,8 @@ type SuspensionFacts struct {
 	Sandbox *v1alpha1.Sandbox
 	// Snapshot is that of the current attempt; nil if it does not exist.
 	Snapshot *v1alpha1.SandboxSnapshot
-	// RetryTime is for how long a due suspension is retried.
-	RetryTime time.Duration
+	// Retention is also how long a due suspension is retried.
+	Retention Retention
 	Now       time.Time
 }
 
@@ -186,18 +197,20 @@ func (f SuspensionFacts) fail(claim *v1alpha1.SandboxClaim, reason, cause string
 		claim.Status.LastUsedAt = after(0) // or it could be idle at once
 		outcome = "The sandbox keeps running"
 	default:
-		if !Overdue(claim) {
-			suspension.Deadline = after(f.RetryTime)
-		}
+		suspension.Deadline = &metav1.MicroTime{Time: f.Retention.after(suspension.At.Time)}
 		left := suspension.Deadline.Sub(f.Now)
 		if left <= 0 {
 			outcome = "That was its last attempt"
 			break
 		}
-		suspension.AttemptAt = after(min(minRetryDelay<<min(suspension.Failures-1, 10), maxRetryDelay, left))
+		delay := min(minRetryDelay<<min(suspension.Failures-1, 10), maxRetryDelay)
+		if f.Now.Sub(suspension.At.Time) >= slowRetryDelay {
+			delay = slowRetryDelay
+		}
+		suspension.AttemptAt = after(min(delay, left))
 		outcome = fmt.Sprintf("The sandbox was idle or has reached its endAt, so it runs no more commands. Download the "+
-			"files that you need, and remove any that are the cause with files.remove or the tool remove_file: "+
-			"it ends at %s unless a retry succeeds", suspension.Deadline.UTC().Format(time.RFC3339))
+			"files that you need, and remove any that are the cause with files.remove or the tool remove_file. "+
+			"Suspend it to retry at once: it ends at %s unless a retry succeeds", suspension.Deadline.UTC().Format(time.RFC3339))
 	}
 	message := fmt.Sprintf("the suspension has failed. %s. The cause (%s): %s", outcome, reason, cause)
 	setWarning(claim, v1alpha1.ConditionSuspensionFailed, reason, message, f.Now)

@@ -184,3 +184,7 @@ const (
 	// ResultTrailer, and is empty if there are none.
 	OmittedTrailer = "Omnia-Snapshot-Omitted"
 )
+
+// SuspensionReserve is the share, as a divisor, of a namespace's limit and of the store's volume that only suspensions
+// may use. A refused snapshot loses nothing, whereas a sandbox that cannot be suspended has to keep its pod.
+const SuspensionReserve = 5

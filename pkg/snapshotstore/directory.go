@@ -17,9 +17,13 @@ import (
 // partialPrefix begins the name of an unfinished archive. No namespace has such a name.
 const partialPrefix = ".partial-"
 
+// maxReserve bounds the space for suspensions, because a volume may report the size of its node's whole disk.
+const maxReserve = 5 << 30
+
 // directory keeps each archive in the file NAMESPACE/UID.
 type directory struct {
-	root string
+	root   string
+	statfs func(string, *syscall.Statfs_t) error
 	// folders keeps a namespace's folder from being removed just before an archive is moved into it.
 	folders sync.Mutex
 }
@@ -44,7 +48,7 @@ func openDirectory(root string) (*directory, error) {
 			removeIfEmpty(path)
 		}
 	}
-	d := &directory{root: root}
+	d := &directory{root: root, statfs: syscall.Statfs}
 	errs = append(errs, syncFolder(root), d.tryWriting())
 	return d, errors.Join(errs...)
 }
@@ -105,6 +109,18 @@ func (d *directory) remove(_ context.Context, key snapshotapi.Key) error {
 	d.folders.Lock()
 	defer d.folders.Unlock()
 	removeIfEmpty(folder)
+	return nil
+}
+
+func (d *directory) checkReserve() error {
+	var volume syscall.Statfs_t
+	if err := d.statfs(d.root, &volume); err != nil {
+		return err
+	}
+	block := uint64(volume.Bsize)
+	if volume.Bavail*block < min(volume.Blocks*block/snapshotapi.SuspensionReserve, maxReserve) {
+		return snapshotapi.Errorf(snapshotapi.Full, "the rest of the store's volume is reserved for suspensions")
+	}
 	return nil
 }
 

@@ -153,3 +153,6 @@ func (*bucket) cause(err error) snapshotapi.Cause {
 	}
 	return snapshotapi.Interrupted
 }
+
+// checkReserve has nothing to do, because a bucket has no size.
+func (*bucket) checkReserve() error { return nil }

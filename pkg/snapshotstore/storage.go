@@ -24,6 +24,8 @@ type storage interface {
 	abortUploads(ctx context.Context, key snapshotapi.Key) error
 	// remove removes a finished archive, if there is one.
 	remove(ctx context.Context, key snapshotapi.Key) error
+	// checkReserve returns an error if the space that is left is reserved for suspensions.
+	checkReserve() error
 	// cause classifies an error of the storage as Full, Interrupted or StoreFailed.
 	cause(err error) snapshotapi.Cause
 }

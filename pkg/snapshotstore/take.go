@@ -92,7 +92,11 @@ func (s *store) fetch(
 		return snapshotapi.Archive{}, err
 	}
 	defer func() { _ = source.Close() }()
-	archive, err := copyAndHash(ctx, target, source, order.MaxBytes, progress)
+	var to io.Writer = target
+	if order.Suspension == 0 {
+		to = outsideReserve{target, s.storage}
+	}
+	archive, err := copyAndHash(ctx, to, source, order.MaxBytes, progress)
 	if err != nil {
 		return snapshotapi.Archive{}, err
 	}
@@ -103,6 +107,19 @@ func (s *store) fetch(
 		archive.Omitted = quote(pod.response.Trailer.Get(snapshotapi.OmittedTrailer))
 	}
 	return archive, target.commit()
+}
+
+// outsideReserve writes to a storage only while that has more space than is reserved for suspensions.
+type outsideReserve struct {
+	io.Writer
+	storage storage
+}
+
+func (w outsideReserve) Write(data []byte) (int, error) {
+	if err := w.storage.checkReserve(); err != nil {
+		return 0, err
+	}
+	return w.Writer.Write(data)
 }
 
 func (s *store) openSource(ctx context.Context, order snapshotapi.Take) (io.ReadCloser, error) {

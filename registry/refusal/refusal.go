@@ -19,6 +19,7 @@ var codes = map[metav1.StatusReason]int32{
 	v1alpha1.StatusReasonInvalidConfiguration: http.StatusUnprocessableEntity,
 	v1alpha1.StatusReasonMaxPerSession:        http.StatusForbidden,
 	v1alpha1.StatusReasonMaxInstances:         http.StatusForbidden,
+	v1alpha1.StatusReasonMaxSuspended:         http.StatusForbidden,
 	v1alpha1.StatusReasonMaxWaiting:           http.StatusTooManyRequests,
 	v1alpha1.StatusReasonUnknownSandbox:       http.StatusUnprocessableEntity,
 	v1alpha1.StatusReasonSandboxEnded:         http.StatusGone,

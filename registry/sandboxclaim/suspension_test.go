@@ -1,6 +1,7 @@
 package sandboxclaim
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
@@ -71,11 +73,42 @@ func TestOverdueSandbox_CanBeAcquired_ButGetsNoNewLifetime(t *testing.T) {
 	got, err := w.acquire(w.agent(), anyClaim, acquireWith("s", sandbox.SandboxSettings{}))
 	require.NoError(t, err)
 	assert.Equal(t, sandbox.PhaseBound, got.Phase)
-	for _, spec := range []sandbox.SandboxTouchSpec{{EndAt: &metav1.Time{Time: began.Add(time.Hour)}}, {Suspend: true}} {
-		_, err = touchesWith(w, spec)
-		assert.Equal(t, v1alpha1.StatusReasonSuspensionFailed, apierrors.ReasonForError(err))
-	}
+	_, err = touchesWith(w, sandbox.SandboxTouchSpec{EndAt: &metav1.Time{Time: began.Add(time.Hour)}})
+	assert.Equal(t, v1alpha1.StatusReasonSuspensionFailed, apierrors.ReasonForError(err))
+
+	w.set(shellClaim, func(s *sandbox.SandboxClaimStatus) { s.Suspension.AttemptAt.Time = began.Add(time.Hour) })
+	_, err = touchesWith(w, sandbox.SandboxTouchSpec{Suspend: true}, metav1.DryRunAll)
+	assert.Equal(t, v1alpha1.StatusReasonSuspensionFailed, apierrors.ReasonForError(err))
+	status, err := touchesWith(w, sandbox.SandboxTouchSpec{Suspend: true})
+	require.NoError(t, err)
+	assert.True(t, status.Suspending, "a request retries at once")
 	assert.NotNil(t, w.get(shellClaim).Status.Suspension.Deadline)
+}
+
+func TestSuspension_OneTooMany_IsRefused_AndSoIsASandboxThatWouldBeSuspended(t *testing.T) {
+	w := withSnapshotOrigin(t, sandbox.SandboxSettings{})
+	w.set(shellClaim, func(s *sandbox.SandboxClaimStatus) { s.BoundAt = &metav1.MicroTime{Time: began} })
+	other := w.get(shellClaim).DeepCopy()
+	other.Status.Phase = sandbox.PhasePending
+	other.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonSuspended}}
+	for i := range lifecycle.MaxAsleep {
+		other.Name = fmt.Sprint(i)
+		w.writes.Waiters.Backlog.Set(other, true)
+	}
+	tooMany := refused{403, "MaxSuspended", "release those"}
+
+	_, err := touchesWith(w, sandbox.SandboxTouchSpec{Suspend: true})
+	tooMany.require(t, err)
+	request := acquireOf("new", other.Spec.Handle, 0)
+	request.Spec.Settings = &sandbox.SandboxSettings{SuspendAtEnd: true}
+	_, err = w.acquire(w.agent(), anyClaim, request)
+	tooMany.require(t, err)
+	_, err = w.acquire(w.agent(), anyClaim, acquireOf("new", other.Spec.Handle, 0))
+	require.NoError(t, err, "a sandbox that just ends is not refused")
+
+	w.writes.Waiters.Backlog.Set(other, false)
+	_, err = touchesWith(w, sandbox.SandboxTouchSpec{Suspend: true})
+	require.NoError(t, err)
 }
 
 func TestTake_OfASuspendedSandbox_CopiesItsSnapshot_AndDoesNotResumeIt(t *testing.T) {

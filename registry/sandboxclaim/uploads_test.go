@@ -27,7 +27,7 @@ func withUploads(t *testing.T) *world {
 	store := storetest.Start(t, func(o *snapshotstore.Options) { o.Dir = t.TempDir() })
 	w.config.Uploads.Store = func(context.Context) (snapshotapi.Client, error) { return store.Client, nil }
 	w.config.Uploads.Limits = lifecycle.SnapshotLimits{
-		MaxBytes: 3 << 20, NamespaceBytes: 4 << 20, Timeout: 10 * time.Minute,
+		MaxBytes: 3 << 20, NamespaceBytes: 5 << 20, Timeout: 10 * time.Minute,
 	}
 	w.reconfigure()
 	return w

@@ -100,6 +100,7 @@ test("a context that died says so", async () => {
 
 test("a sandbox that died says so", async () => {
   await assert.rejects(sandbox.commands.run("echo begun; kill -QUIT 1; sleep 600"), /sandbox was restarted/);
+  await assert.rejects(run("x"), /sandbox was restarted.*has not run/);
   assert.match((await run("x")).logs.stderr[0], /sandbox was restarted/);
   assert.deepEqual((await run("1")).logs.stderr, []);
 });

@@ -39,3 +39,16 @@ test("allowInternetAccess: false closes the class's Connection", async (t) => {
   t.after(() => offline.kill());
   await assert.rejects(offline.commands.run(fetchIndex), CommandExitError);
 });
+
+test("the first call after a loss of files fails, whatever its kind", async () => {
+  const calls = [(lost) => lost.files.exists("/tmp/before"), (lost) => lost.commands.run("true")];
+  await Promise.all(
+    calls.map(async (call) => {
+      const lost = await Sandbox.create(options);
+      await lost.commands.run("touch /tmp/before; sudo kill 1; sleep 60").catch(() => {});
+      await assert.rejects(call(lost), /was restarted.*This call has not run/);
+      assert.equal(await lost.files.exists("/tmp/before"), false);
+      await lost.kill();
+    }),
+  );
+});

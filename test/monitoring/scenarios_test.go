@@ -214,12 +214,12 @@ var scenarios = map[string]scenario{
 		},
 	},
 	"SandboxSnapshotStoreFilling": {
-		fires: volume("a", snapshotapi.StoreName, 24, 50, 100),
-		quiet: slices.Concat(volume("a", snapshotapi.StoreName, 26, 50, 100), volume("a", content, 0, 50, 100)),
+		fires: volume("a", snapshotapi.StoreName, 29, 50, 100),
+		quiet: slices.Concat(volume("a", snapshotapi.StoreName, 31, 50, 100), volume("a", content, 0, 50, 100)),
 	},
 	"SandboxSnapshotsNearLimit": {
-		fires: []string{steady(ofTeam+"snapshot_usage_ratio", team, 0.81)},
-		quiet: []string{steady(ofTeam+"snapshot_usage_ratio", team, 0.79)},
+		fires: []string{steady(ofTeam+"snapshot_usage_ratio", team, 0.71)},
+		quiet: []string{steady(ofTeam+"snapshot_usage_ratio", team, 0.69)},
 	},
 	"SandboxWorkspaceVolumeFull": {
 		fires: volume("a", content, 9, 50, 100),

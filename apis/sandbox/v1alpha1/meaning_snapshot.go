@@ -44,3 +44,8 @@ func (s *SandboxSnapshot) Info() SnapshotInfo {
 
 // Ended reports whether a snapshot stays in this phase.
 func (p SnapshotPhase) Ended() bool { return p == SnapshotReady || p == SnapshotFailed }
+
+// IsKept reports whether the snapshot stays until it is deleted.
+func (s *SandboxSnapshot) IsKept() bool {
+	return s.Spec.Keep || s.Spec.Name != "" && s.Spec.TTLSeconds == 0
+}

@@ -295,6 +295,10 @@ type SandboxAcquireStatus struct {
 	// +optional
 	// +k8s:opaqueType
 	LastDisruption *Disruption `json:"lastDisruption,omitempty"`
+	// lastLoss is the claim's status.lastLoss.
+	// +optional
+	// +k8s:opaqueType
+	LastLoss *Disruption `json:"lastLoss,omitempty"`
 	// reason is the reason of the claim's Ready condition.
 	// +optional
 	Reason string `json:"reason,omitempty"`
@@ -379,7 +383,8 @@ type SandboxTouchSpec struct {
 	// findPod requests status.podAddresses. The touch fails with NotBound if the claim has no ready pod.
 	// +optional
 	FindPod bool `json:"findPod,omitempty"`
-	// reportedDisruption marks the claim's lastDisruption as reported, if it equals lastDisruption.at.
+	// reportedDisruption marks the claim's lastDisruption or lastLoss as reported, whichever has this time as its at.
+	// A loss is marked also while the claim is suspended, although the touch is then refused.
 	// +optional
 	ReportedDisruption *metav1.MicroTime `json:"reportedDisruption,omitempty"`
 	// keepUntil replaces the claim's keepUntil. It may be at most the server's --max-keep in the future.

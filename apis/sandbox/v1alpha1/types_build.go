@@ -54,7 +54,7 @@ type SandboxBuildSpec struct {
 	// +optional
 	// +listType=atomic
 	Names []string `json:"names,omitempty"`
-	// keep keeps the template until it is deleted.
+	// keep keeps the template until it is deleted, even if it has no name.
 	// +optional
 	Keep bool `json:"keep,omitempty"`
 	// settings are the cpu, memory, disk, noNetwork and metadata of the build's sandbox.
@@ -338,7 +338,7 @@ type BuildStartSpec struct {
 	// +optional
 	// +listType=atomic
 	Names []string `json:"names,omitempty"`
-	// keep keeps the template until it is deleted. Otherwise it expires as any snapshot does.
+	// keep keeps the template until it is deleted, even if it has no name.
 	// +optional
 	Keep bool `json:"keep,omitempty"`
 	// settings may have cpu, memory, disk, noNetwork and metadata, for the build's sandbox. The first three are also

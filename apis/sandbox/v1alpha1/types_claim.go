@@ -373,6 +373,17 @@ type SandboxClaimStatus struct {
 	// +optional
 	// +k8s:opaqueType
 	LastDisruption *Disruption `json:"lastDisruption,omitempty"`
+	// lastLoss is the most recent disruption in which this claim's sandbox lost files; unset if there was none. A
+	// suspension is not a loss. It is marked as reported once a call has been refused because of it. Its at is a
+	// microsecond earlier than that disruption's, so that a touch can report either.
+	// +optional
+	// +k8s:opaqueType
+	LastLoss *Disruption `json:"lastLoss,omitempty"`
+	// retainedUntil is set while the sandbox is suspended, or stopped because its suspension fails. The claim is deleted
+	// with its files at this time, unless it is resumed before.
+	// +optional
+	// +k8s:opaqueType
+	RetainedUntil *metav1.Time `json:"retainedUntil,omitempty"`
 	// conditions include Ready, Stalled, and copies of the Sandbox's EgressResolved and IsolationWeakened. A claim
 	// created by acquire can also have ProvenanceVerified and ConnectionsIgnored. A claim of a
 	// class with snapshots can have SuspensionFailed and ResumeFailed.
@@ -412,8 +423,8 @@ type Suspension struct {
 	// at is when the suspension was decided.
 	// +k8s:opaqueType
 	At metav1.MicroTime `json:"at"`
-	// due is true if the sandbox was idle or had reached its endAt. The claim then ends if no attempt succeeds. If a
-	// caller has requested the suspension, the sandbox continues instead.
+	// due is true if the sandbox was idle or had reached its endAt. If an attempt fails, the sandbox then stays
+	// stopped. If a caller has requested the suspension, the sandbox continues instead.
 	// +optional
 	Due bool `json:"due,omitempty"`
 	// failures is how many attempts have failed.

@@ -121,9 +121,10 @@ type SandboxClassSpec struct {
 	// +optional
 	Snapshots bool `json:"snapshots,omitempty"`
 	// evaluations is for tasks that were written for Docker. A cpu, memory or disk that a request names is reserved in
-	// full, commands get none of the tool server's variables for convenience, tar skips the owners beyond the pod's
-	// user IDs, only the largest process is killed at the memory limit, and the providers for evaluation harnesses use
-	// Docker's defaults. It requires fullRoot.
+	// full, and the members of a group that name no cpu share the class's request. Commands get none of the tool server's
+	// variables for convenience, tar skips the owners beyond the pod's user IDs, only the largest process is killed at
+	// the memory limit, a full disk evicts the pod, and the providers for evaluation harnesses use Docker's defaults. It
+	// requires fullRoot.
 	// +optional
 	Evaluations bool `json:"evaluations,omitempty"`
 	// transparentNetwork lets programs reach the allowed hosts without proxy variables: the tool server is their name

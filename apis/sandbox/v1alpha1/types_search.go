@@ -145,6 +145,13 @@ type SandboxInfo struct {
 	// endAt is the claim's status.endAt.
 	// +optional
 	EndAt *metav1.Time `json:"endAt,omitempty"`
+	// retainedUntil is the claim's status.retainedUntil.
+	// +optional
+	RetainedUntil *metav1.Time `json:"retainedUntil,omitempty"`
+	// lastLoss is the claim's status.lastLoss.
+	// +optional
+	// +k8s:opaqueType
+	LastLoss *Disruption `json:"lastLoss,omitempty"`
 	// suspendAtEnd is true if the claim has spec.suspendAtEnd and its class supports suspension.
 	// +optional
 	SuspendAtEnd bool `json:"suspendAtEnd,omitempty"`

@@ -68,10 +68,11 @@ type SandboxSnapshotSpec struct {
 	FullRoot bool `json:"fullRoot,omitempty"`
 	// user is the name or ID of the user of the origin's class. Only a class with the same user can restore the snapshot.
 	User string `json:"user"`
-	// keep keeps the snapshot until it is deleted.
+	// keep keeps the snapshot until it is deleted. That is the default if it has a name.
 	// +optional
 	Keep bool `json:"keep,omitempty"`
-	// ttlSeconds is how long the snapshot stays after it was last used. Defaults to the server's --snapshot-ttl.
+	// ttlSeconds is how long the snapshot stays after it was last used. Without a name, it defaults to the server's
+	// --snapshot-ttl.
 	// +optional
 	TTLSeconds int32 `json:"ttlSeconds,omitempty"`
 	// suspension is true if the snapshot was taken to suspend its origin. It then belongs to that claim alone, has no
@@ -235,11 +236,11 @@ type SnapshotTakeSpec struct {
 	// may not have the form of an ID. Once the snapshot is Ready, it replaces the runtime's earlier one of this name.
 	// +optional
 	Name string `json:"name,omitempty"`
-	// keep keeps the snapshot until it is deleted.
+	// keep keeps the snapshot until it is deleted. That is the default if it has a name.
 	// +optional
 	Keep bool `json:"keep,omitempty"`
-	// ttlSeconds is how long the snapshot stays after it was last used (at least 60). Defaults to the server's
-	// --snapshot-ttl.
+	// ttlSeconds is how long the snapshot stays after it was last used (at least 60). Without a name, it defaults to
+	// the server's --snapshot-ttl.
 	// +optional
 	TTLSeconds int32 `json:"ttlSeconds,omitempty"`
 	// waitSeconds is how long this call may wait. The maximum and the default are 25.

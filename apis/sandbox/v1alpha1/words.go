@@ -401,6 +401,7 @@ const (
 	StatusReasonInvalidConfiguration metav1.StatusReason = "InvalidConfiguration" // 422: a field of the AgentRuntime, ToolRegistry or Workspace cannot be parsed.
 	StatusReasonMaxPerSession        metav1.StatusReason = "MaxPerSession"        // 403: the session has reached the runtime's maxPerSession.
 	StatusReasonMaxInstances         metav1.StatusReason = "MaxInstances"         // 403: the session has reached the sandbox's maxInstances.
+	StatusReasonMaxSuspended         metav1.StatusReason = "MaxSuspended"         // 403: too many claims of the runtime are suspended.
 	StatusReasonMaxWaiting           metav1.StatusReason = "MaxWaiting"           // 429: too many claims of the runtime are waiting for a sandbox.
 	StatusReasonUnknownSandbox       metav1.StatusReason = "UnknownSandbox"       // 422: the handle names a sandbox that the ToolRegistry does not declare.
 	// 410: the claim does not exist, and either mustExist is set or its mount must be declared again.

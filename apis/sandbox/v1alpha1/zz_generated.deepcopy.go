@@ -2439,6 +2439,11 @@ func (in *SandboxAcquireStatus) DeepCopyInto(out *SandboxAcquireStatus) {
 		*out = new(Disruption)
 		(*in).DeepCopyInto(*out)
 	}
+	if in.LastLoss != nil {
+		in, out := &in.LastLoss, &out.LastLoss
+		*out = new(Disruption)
+		(*in).DeepCopyInto(*out)
+	}
 	if in.AnsweredAt != nil {
 		in, out := &in.AnsweredAt, &out.AnsweredAt
 		*out = (*in).DeepCopy()
@@ -2838,6 +2843,15 @@ func (in *SandboxClaimStatus) DeepCopyInto(out *SandboxClaimStatus) {
 		in, out := &in.LastDisruption, &out.LastDisruption
 		*out = new(Disruption)
 		(*in).DeepCopyInto(*out)
+	}
+	if in.LastLoss != nil {
+		in, out := &in.LastLoss, &out.LastLoss
+		*out = new(Disruption)
+		(*in).DeepCopyInto(*out)
+	}
+	if in.RetainedUntil != nil {
+		in, out := &in.RetainedUntil, &out.RetainedUntil
+		*out = (*in).DeepCopy()
 	}
 	if in.Conditions != nil {
 		in, out := &in.Conditions, &out.Conditions
@@ -3310,6 +3324,15 @@ func (in *SandboxInfo) DeepCopyInto(out *SandboxInfo) {
 	if in.EndAt != nil {
 		in, out := &in.EndAt, &out.EndAt
 		*out = (*in).DeepCopy()
+	}
+	if in.RetainedUntil != nil {
+		in, out := &in.RetainedUntil, &out.RetainedUntil
+		*out = (*in).DeepCopy()
+	}
+	if in.LastLoss != nil {
+		in, out := &in.LastLoss, &out.LastLoss
+		*out = new(Disruption)
+		(*in).DeepCopyInto(*out)
 	}
 	if in.Settings != nil {
 		in, out := &in.Settings, &out.Settings

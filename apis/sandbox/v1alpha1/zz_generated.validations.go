@@ -3426,6 +3426,8 @@ func Validate_SandboxClaimStatus(
 	// field SandboxClaimStatus.LastSyncedAt has no validation
 	// field SandboxClaimStatus.SyncError has no validation
 	// field SandboxClaimStatus.LastDisruption has no validation
+	// field SandboxClaimStatus.LastLoss has no validation
+	// field SandboxClaimStatus.RetainedUntil has no validation
 	// field SandboxClaimStatus.Conditions has no validation
 	return errs
 }

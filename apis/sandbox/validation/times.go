@@ -65,6 +65,12 @@ func validateStatusTimes(status *sandbox.SandboxClaimStatus, at *field.Path) fie
 	if status.LastDisruption != nil {
 		errs = append(errs, validateTime(status.LastDisruption.At.Time, at.Child("lastDisruption", "at"))...)
 	}
+	if status.LastLoss != nil {
+		errs = append(errs, validateTime(status.LastLoss.At.Time, at.Child("lastLoss", "at"))...)
+	}
+	if status.RetainedUntil != nil {
+		errs = append(errs, validateTime(status.RetainedUntil.Time, at.Child("retainedUntil"))...)
+	}
 	for i, c := range status.Conditions {
 		errs = append(errs, validateTime(c.LastTransitionTime.Time, at.Child("conditions").Index(i).Child("lastTransitionTime"))...)
 	}

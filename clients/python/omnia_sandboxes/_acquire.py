@@ -51,12 +51,13 @@ class Acquisition:
                 await self._wait.repeat(partial(self._front.api, "acquire", body, self._headers, self._wait.deadline))
         if option := _settings.unconfirmed(settings, answer):
             raise _unconfirmed(option)
+        self._front.files.id = answer.get("filesID")
         if "hosts" in (answer.get("settings") or {}):
             self._front.hosts = _settings.KnownHosts(answer.get("claimUID"), _settings.hosts_in(answer))
         if not body:
-            await self.connect()
+            await self._connect()
 
-    async def connect(self) -> None:
+    async def _connect(self) -> None:
         """Waits until the sandbox's MCP server answers."""
         front = self._front
         await self._wait.repeat(

@@ -225,8 +225,11 @@ class AsyncSandbox:
             path=path,
             transport=transport,
         )
-        await Acquisition(Front(_gateway.must_exist(url), client), timeout).connect()
-        return cls(_Acquired(Front(url, client), session, _gateway.must_exist(url)))
+        found = Front(_gateway.must_exist(url), client)
+        await Acquisition(found, timeout).create({})
+        front = Front(url, client)
+        front.files = found.files
+        return cls(_Acquired(front, session, found.url))
 
     @classmethod
     async def list(

@@ -25,7 +25,7 @@ class Ended(SandboxError):
 
 
 class Lost(SandboxError):
-    """The sandbox was created with fail_on_loss, and has restarted or got a new pod since."""
+    """The sandbox has lost files, so the call has not run. The next one runs, unless the sandbox has fail_on_loss."""
 
 
 class ImageNotFound(SandboxError):
@@ -76,6 +76,7 @@ _REASONS = {
         "Forbidden", "Unauthorized", "DelegationRefused", "MountNotGranted", "MountNotPermitted", "SandboxesDisabled",
         "SettingNotPermitted", "FullRootNotAllowed", "ProjectProtected", "HostsNotPermitted", "VolumeNotAllowed",
     ),
+    Lost: ("Lost",),
     ImageNotFound: ("ImageNotFound",),
     SnapshotNotFound: ("SnapshotNotFound",),
     SnapshotFailed: ("SuspensionFailed",),

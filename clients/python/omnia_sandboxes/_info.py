@@ -19,6 +19,7 @@ class SandboxInfo:
     cpu is in cores, and memory and disk are in MiB. They are None without a limit, as image is with an older server.
     network is False if the sandbox was created with network=False. claim is the name of its SandboxClaim.
     keep_until and end_at are the times that keep_for and end_after have set.
+    retained_until is when a suspended sandbox is deleted with its files, unless it is resumed before.
     hosts is its current list of hosts, or None if it reaches all that its Connections allow.
     """
 
@@ -37,6 +38,7 @@ class SandboxInfo:
     disk: int | None = None
     network: bool = True
     hosts: list[str] | None = None
+    retained_until: datetime | None = None
 
 
 def info_of(item: Mapping[str, Any]) -> SandboxInfo:
@@ -60,6 +62,7 @@ def info_of(item: Mapping[str, Any]) -> SandboxInfo:
         disk=disk // MIB if disk else None,
         network=not item.get("settings", {}).get("noNetwork"),
         hosts=None if ALL_HOSTS in hosts else hosts,
+        retained_until=parse_time(item["retainedUntil"]) if "retainedUntil" in item else None,
     )
 
 

@@ -67,7 +67,7 @@ class Sandbox:
 
         image, cpu, memory and disk replace the class's, as far as it allows. cpu is a number of cores or a quantity.
         memory and disk are a number of MiB or a quantity such as "2Gi". network=False gives up the class's network.
-        With fail_on_loss, calls raise Lost once the sandbox has restarted or got a new pod.
+        If the sandbox loses files, the next call raises Lost. With fail_on_loss, all calls do so after any restart.
         on_progress hears what the sandbox waits for. The server keeps it waiting for at most 6 hours.
         snapshot is a Snapshot, or the name or ID of one, whose files and image the sandbox starts with.
         shared_memory is the size of /dev/shm, given like memory. It needs a class with full root.
@@ -179,7 +179,8 @@ class Sandbox:
     ) -> Snapshot:
         """Saves the sandbox's files, so that new sandboxes can start from them. Its processes are stopped meanwhile.
 
-        The snapshot replaces the runtime's earlier one of this name. Without keep, it expires if it is not used.
+        The snapshot replaces the runtime's earlier one of this name. One without a name or keep expires if it is not
+        used.
         on_progress hears how much is stored. The class must have snapshots.
         """
         return wait(self._async.snapshot(name, keep, timeout=timeout, on_progress=on_progress))

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import re
 import uuid
+import warnings
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass
@@ -101,6 +102,8 @@ class Take:
             await clean_up(lambda: delete(self._front, answer["id"]))
             reason = answer.get("reason", "Unknown")
             raise SnapshotFailed(f"the snapshot has failed: {answer.get('message', reason)}", reason)
+        if omitted := answer.get("message"):
+            warnings.warn(f"The snapshot is incomplete. {omitted}", stacklevel=1)
         return _snapshot_of(answer)
 
     async def _poll(self, options: Mapping[str, object]) -> Any:

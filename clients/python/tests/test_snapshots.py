@@ -135,6 +135,11 @@ class Snapshots(Case):
         self.source.snapshot()
         self.assertNotEqual(self.bodies("snapshot")[-1]["requestID"], bodies[0]["requestID"])
 
+    def test_paths_that_were_left_out_are_a_warning(self):
+        self.script(snapshot=[snapshot(message="not saved: /dev/shm")])
+        with self.assertWarnsRegex(UserWarning, "not saved: /dev/shm"):
+            self.source.snapshot()
+
     def test_a_failed_snapshot_raises_its_reason_and_is_deleted(self):
         self.script(snapshot=[snapshot(phase="Failed", reason="Interrupted", message="the store went away")])
         with self.assertRaisesRegex(SnapshotFailed, "the store went away") as raised:

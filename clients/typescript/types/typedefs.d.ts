@@ -95,7 +95,7 @@ export type Settings = {
 };
 export type WaitOptions = {
     /**
-     * Calls throw Lost once the sandbox has restarted or got a new pod.
+     * All calls throw Lost after any restart, and not only the first after a loss of files.
      */
     failOnLoss?: boolean | undefined;
     /**
@@ -162,7 +162,7 @@ export type Proposal = {
 };
 export type SnapshotOptions = {
     /**
-     * Keeps the snapshot until it is deleted. Otherwise it expires if it is not used.
+     * Keeps a snapshot without a name, which otherwise expires if it is not used.
      */
     keep?: boolean | undefined;
     /**
@@ -207,7 +207,7 @@ export type BuildOptions = {
     disk?: string | number | undefined;
     network?: boolean | undefined;
     /**
-     * Keeps the template until it is deleted. Otherwise it expires if it is not used.
+     * Keeps a template without a name, which otherwise expires if it is not used.
      */
     keep?: boolean | undefined;
     /**
@@ -319,6 +319,10 @@ export type SandboxInfo = {
     createdAt: Date;
     keepUntil?: Date | undefined;
     endAt?: Date | undefined;
+    /**
+     * When a suspended sandbox is deleted with its files, unless it is resumed before.
+     */
+    retainedUntil?: Date | undefined;
     /**
      * An older server leaves it out.
      */

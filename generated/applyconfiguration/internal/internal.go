@@ -1816,6 +1816,9 @@ var schemaYAML = typed.YAMLObject(`types:
     - name: lastDisruption
       type:
         namedType: omnia.sandbox.v1alpha1.Disruption
+    - name: lastLoss
+      type:
+        namedType: omnia.sandbox.v1alpha1.Disruption
     - name: lastSyncedAt
       type:
         namedType: io.k8s.apimachinery.pkg.apis.meta.v1.MicroTime
@@ -1844,6 +1847,9 @@ var schemaYAML = typed.YAMLObject(`types:
     - name: replaces
       type:
         scalar: string
+    - name: retainedUntil
+      type:
+        namedType: io.k8s.apimachinery.pkg.apis.meta.v1.Time
     - name: reuses
       type:
         scalar: numeric

@@ -255,10 +255,11 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: "{{ $value }} sandboxes cannot be suspended, and are about to lose their files"
+            summary: "{{ $value }} sandboxes cannot be suspended, and keep their stopped pods"
             description: >-
-              They end after --suspension-retry-time unless a retry succeeds. kubectl sandbox ls -A shows them with the
-              warning SuspensionFailed: docs/troubleshooting.md, "A snapshot or a suspension fails".
+              They run no commands, and count against maxConcurrent until a retry succeeds or their retention ends.
+              kubectl sandbox ls -A shows them with the warning SuspensionFailed:
+              docs/troubleshooting.md, "A snapshot or a suspension fails".
         - alert: SandboxFilesLost
           expr: sum(increase(sandbox_omnia_claims_ended_total{cause="SuspensionFailed"}[1h])) > 0
           labels:
@@ -279,30 +280,30 @@ spec:
               Forks, builds and suspensions fail with them. kubectl get sandboxsnapshots -A -o wide shows the recent
               ones: docs/troubleshooting.md, "A snapshot or a suspension fails".
         - alert: SandboxSnapshotStoreFilling
-          # With the default sizes, the largest snapshot takes a quarter of the volume.
+          # The last fifth of the default volume is reserved for suspensions.
           expr: |-
             min(
               kubelet_volume_stats_available_bytes{persistentvolumeclaim="sandbox-snapshot-store"}
                 / kubelet_volume_stats_capacity_bytes{persistentvolumeclaim="sandbox-snapshot-store"}
-            ) < 0.25
+            ) < 0.3
           for: 5m
           labels:
             severity: warning
           annotations:
             summary: The snapshot store's volume has {{ $value | humanizePercentage }} of its space left
             description: >-
-              When it is full, snapshots and suspensions fail in every namespace. Enlarge it, or delete snapshots:
+              New snapshots will soon fail in every namespace, and then suspensions. Enlarge it, or delete snapshots:
               docs/troubleshooting.md, "The snapshot store fills up".
         - alert: SandboxSnapshotsNearLimit
-          expr: max by (sandbox_namespace) (sandbox_omnia_namespace_snapshot_usage_ratio) > 0.8
+          expr: max by (sandbox_namespace) (sandbox_omnia_namespace_snapshot_usage_ratio) > 0.7
           for: 15m
           labels:
             severity: warning
           annotations:
             summary: The snapshots of {{ $labels.sandbox_namespace }} take {{ $value | humanizePercentage }} of its limit
             description: >-
-              At the limit, its snapshots and suspensions fail. Delete some, or raise --snapshot-namespace-size:
-              docs/troubleshooting.md, "The snapshot store fills up".
+              Its new snapshots fail at 80%, and its suspensions at the limit. Delete some, or raise
+              --snapshot-namespace-size: docs/troubleshooting.md, "The snapshot store fills up".
 
     - name: sandbox-omnia.workspaces
       rules:
@@ -331,7 +332,7 @@ spec:
           annotations:
             summary: "{{ $value | humanize }} promotions at the end of a claim ended as {{ $labels.phase }} in the last hour"
             description: >-
-              An agent's work is not in its project, and is kept for seven days. This alert ends after an hour, even if nobody
+              An agent's work is not in its project, and is kept for a retry. This alert ends after an hour, even if nobody
               has retried. kubectl get pver -A -o wide says why: docs/use/review.md, "Retry".
         - alert: SandboxProposalsExpiring
           expr: sum by (project_namespace, project) (sandbox_omnia_proposals_pending{expiring="true"}) > 0

@@ -125,6 +125,7 @@ func (r *Reconciler) update(ctx context.Context, claim *v1alpha1.SandboxClaim, s
 	if expiry.Save { // Its snapshot is created once this has been written.
 		lifecycle.BeginSuspension(claim, true, r.Clock.Now())
 	}
+	claim.Status.RetainedUntil = r.retention().End(claim)
 	resealAfter := r.reseal(claim)
 	written, err := claimstatus.Write(ctx, r.Clusters, before, claim, runtime)
 	if err != nil {

@@ -21,9 +21,13 @@ func (r *Reconciler) due(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, grou
 		expiry, after := group.Expire(claim, s, runtime, r.Clock.Now())
 		return expiry, setup.Soonest(leaseEnds, after)
 	}
-	sleep := lifecycle.Sleep{Sandbox: s, Abandoned: abandoned, Retention: r.Workspaces.SessionRetention, StoreSince: r.StoreSince}
+	sleep := lifecycle.Sleep{Sandbox: s, Abandoned: abandoned, Retention: r.retention()}
 	expiry, after := sleep.Expire(claim, runtime, r.Clock.Now())
 	return expiry, setup.Soonest(leaseEnds, after)
+}
+
+func (r *Reconciler) retention() lifecycle.Retention {
+	return lifecycle.Retention{Duration: r.Workspaces.RetentionOfSuspensions(), StoreSince: r.StoreSince}
 }
 
 // suspend suspends the Sandbox of a claim that has begun to sleep. It reads the claim live, after the Sandbox was read: the claim may have been woken

@@ -15,12 +15,12 @@ import (
 
 const (
 	patchSandbox = "patch Sandbox"
-	retention    = 168 * time.Hour
+	retention    = 30 * 24 * time.Hour
 )
 
 // suspendsIdle gives the world's class suspendIdle, and the workspace that this needs.
 func (w *world) suspendsIdle() *world {
-	w.r.Workspaces.SessionRetention = retention
+	w.r.Workspaces.SessionRetention = 168 * time.Hour
 	setuptest.Update(w.World, w.sandbox, &v1alpha1.Sandbox{}, func(s *v1alpha1.Sandbox) {
 		s.Spec.Class.SuspendIdle, s.Status.ReadyAt = true, at(0)
 		s.Spec.Class.Filesystem = &v1alpha1.Filesystem{Workspace: &v1alpha1.WorkspaceMount{MountPath: "/work"}}

@@ -24,7 +24,7 @@ func (r *Reconciler) save(ctx context.Context, claim *v1alpha1.SandboxClaim, s *
 	if !lifecycle.Saving(claim) {
 		return 0, nil
 	}
-	facts := lifecycle.SuspensionFacts{Sandbox: s, RetryTime: r.Snapshots.SuspensionRetryTime, Now: r.Clock.Now()}
+	facts := lifecycle.SuspensionFacts{Sandbox: s, Retention: r.retention(), Now: r.Clock.Now()}
 	snapshot := &v1alpha1.SandboxSnapshot{}
 	key := client.ObjectKey{Namespace: claim.Namespace, Name: lifecycle.SuspensionSnapshotID(claim)}
 	err := r.Own.Get(ctx, key, snapshot)

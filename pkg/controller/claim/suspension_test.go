@@ -21,8 +21,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
-const retryTime = time.Hour
-
 // diskWorld has a Bound claim of a class with snapshots, whose pod is a server of the test.
 type diskWorld struct {
 	*world
@@ -57,8 +55,6 @@ func newDiskWorld(t *testing.T) diskWorld {
 
 func (w *diskWorld) newLeader() {
 	w.r = &Reconciler{Clusters: w.Clusters}
-	w.r.Workspaces.SessionRetention = retention
-	w.r.Snapshots.SuspensionRetryTime = retryTime
 	w.awaitQueued = w.StartTasks(&w.r.reports)
 }
 
@@ -214,23 +210,25 @@ func TestRequestedSuspension_ThePodIsLost_TheCallerLearnsOfIt(t *testing.T) {
 	assert.False(t, lifecycle.Asleep(w.claim()))
 }
 
-func TestDueSuspension_KeepsFailing_TheClaimEndsAfterTheRetryTime(t *testing.T) {
+func TestDueSuspension_KeepsFailing_TheClaimStaysForItsRetention(t *testing.T) {
 	for name, begin := range dueBy {
 		t.Run(name, func(t *testing.T) {
 			w := newDiskWorld(t)
+			w.r.Workspaces.SuspensionRetention = 5 * time.Hour
 			begin(w)
-			deadline := w.Now.Now().Add(retryTime)
+			deadline := w.Now.Now().Add(5 * time.Hour)
 			for w.Now.Now().Before(deadline) {
 				w.attemptEnds(v1alpha1.ReasonTooLarge)
 				require.Regexp(t, "^PUT .* it ends at "+deadline.UTC().Format(time.RFC3339), w.reported())
 				require.False(t, lifecycle.AwaitsSuspension(w.claim()), "callers reach it, to download")
+				require.WithinDuration(t, deadline, w.status().RetainedUntil.Time, time.Second)
 				w.Now.Step(w.reconciles())
 			}
 			assert.Equal(t, deadline, w.Now.Now())
 			w.attemptEnds(v1alpha1.ReasonTooLarge)
 			w.reconciles()
 			assert.False(t, w.Read("a", &v1alpha1.SandboxClaim{}))
-			assert.Len(t, w.snapshots(), 17, "the delay grows from 10 seconds to 5 minutes")
+			assert.Len(t, w.snapshots(), 21, "the delay grows from 10 seconds to 5 minutes, and then to an hour")
 			assert.Regexp(t, `Warning Reaped .*\(TooLarge\)`, w.Told())
 		})
 	}
@@ -245,6 +243,19 @@ func TestDueSuspension_ARetrySucceeds_TheClaimIsSuspended(t *testing.T) {
 	w.attemptEnds(v1alpha1.ReasonStored)
 	assert.True(t, w.sleeps())
 	assert.Empty(t, v1alpha1.Warnings(w.status().Conditions))
+}
+
+func TestDueSuspension_ARequest_RetriesAtOnce_AndTheClaimShowsItsRetention(t *testing.T) {
+	w := newDiskWorld(t)
+	dueBy["endAt"](w)
+	w.attemptEnds(v1alpha1.ReasonTooLarge)
+	w.reported()
+	w.change(func(c *v1alpha1.SandboxClaim) {
+		require.True(t, lifecycle.RequestSuspension(c, &v1alpha1.SandboxClassSpec{Snapshots: true}, w.Now.Now()))
+	})
+	w.attemptEnds(v1alpha1.ReasonStored)
+	assert.True(t, w.sleeps())
+	assert.WithinDuration(t, w.Now.Now().Add(retention), w.status().RetainedUntil.Time, time.Second)
 }
 
 func TestResume_ThatDoesNotFinish_LeavesTheClaimSuspended_WithTheSameSnapshot(t *testing.T) {

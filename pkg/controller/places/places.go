@@ -168,7 +168,7 @@ func (r *Reconciler) decide(ctx context.Context, key types.NamespacedName) (*pas
 	p := &pass{
 		Decision:     places.Decide(),
 		runtime:      places.Runtime,
-		surplus:      append(places.Surplus(), places.SurplusAsleep()...),
+		surplus:      places.Surplus(),
 		waited:       slices.ContainsFunc(places.Claims, lifecycle.WaitsForPlace),
 		requeueAfter: requeueAfter,
 	}
@@ -180,15 +180,12 @@ func (r *Reconciler) decide(ctx context.Context, key types.NamespacedName) (*pas
 	return p, nil
 }
 
-// deleteSurplus deletes a Failed or sleeping claim, unless it has changed since it was read.
+// deleteSurplus deletes a Failed claim, unless it has changed since it was read.
 func (r *Reconciler) deleteSurplus(ctx context.Context, p *pass, claim *v1alpha1.SandboxClaim) error {
 	if r.yields(p, &p.tidied) {
 		return nil
 	}
 	cause := accounting.Because(string(lifecycle.ExpiredFailed), "its runtime has too many failed claims")
-	if lifecycle.Asleep(claim) {
-		cause = accounting.Because(string(lifecycle.ExpiredAsleep), "its runtime has too many suspended claims")
-	}
 	err := r.Own.Delete(accounting.WithCause(ctx, cause), claim.DeepCopy(), setup.AsRead(claim))
 	switch {
 	case apierrors.IsNotFound(err), apierrors.IsConflict(err):
@@ -197,9 +194,6 @@ func (r *Reconciler) deleteSurplus(ctx context.Context, p *pass, claim *v1alpha1
 		return fmt.Errorf("deleting %s claim %s/%s, of which its runtime has too many: %w", claim.Status.Phase, claim.Namespace, claim.Name, err)
 	}
 	p.tidied.Add(1)
-	if lifecycle.Asleep(claim) {
-		r.recordSurplusAsleep(p, claim)
-	}
 	metrics.Ended.WithLabelValues(cause.Reason).Inc()
 	return nil
 }

@@ -93,7 +93,7 @@ func TestWake_SandboxesWereDisabled_TheClaimSleepsAgain(t *testing.T) {
 	assert.Equal(t, v1alpha1.ReasonSuspended, w.reason("a"))
 }
 
-func TestSleepers_OneTooMany_TheLongestUnusedIsDeleted(t *testing.T) {
+func TestSleepers_OneTooMany_NoneIsDeleted(t *testing.T) {
 	w := newWorld(t)
 	for i := range lifecycle.MaxAsleep {
 		w.sleeper(fmt.Sprint("a", i), 1)
@@ -101,6 +101,18 @@ func TestSleepers_OneTooMany_TheLongestUnusedIsDeleted(t *testing.T) {
 	w.sleeper("oldest", 0)
 	did, _, err := w.pass()
 	require.NoError(t, err)
-	assert.Equal(t, []string{"delete SandboxClaim"}, did)
-	assert.Regexp(t, "^Warning TooManySuspended claim oldest .*release", w.Told()[0])
+	assert.Empty(t, did)
+}
+
+func TestQueue_BehindAFailingSuspension_NamesItsClaim(t *testing.T) {
+	w := newWorld(t, setuptest.Claim("stopped"))
+	require.Len(t, w.holdersOf(1), 1)
+	w.Create(setuptest.Claim("waiting"))
+	setuptest.Update(w.World, "stopped", &v1alpha1.SandboxClaim{}, func(c *v1alpha1.SandboxClaim) {
+		c.Status.Suspension = &v1alpha1.Suspension{Due: true, Deadline: &metav1.MicroTime{Time: setuptest.Began}}
+	})
+	w.holdersOf(1)
+	var waiting v1alpha1.SandboxClaim
+	require.True(t, w.Read("waiting", &waiting))
+	assert.Contains(t, v1alpha1.ReadyCondition(waiting.Status.Conditions).Message, "their suspension fails: stopped.")
 }

@@ -73,14 +73,15 @@ func waitingFirst(claim *v1alpha1.SandboxClaim, listed bool) int {
 	return setup.NormalPriority
 }
 
-// competes passes a claim if it is new, has ended, sleeps or wakes, was replaced by another of its name, or if somebody has removed the Sandbox's name from its
-// status.
+// competes passes a claim if it is new, has ended, sleeps or wakes, fails to be suspended, was replaced by another of its
+// name, or if somebody has removed the Sandbox's name from its status.
 func competes() predicate.TypedPredicate[*v1alpha1.SandboxClaim] {
 	live := func(c *v1alpha1.SandboxClaim) bool { return lifecycle.Live(c.Status.Phase, c.DeletionTimestamp != nil) }
 	return predicate.TypedFuncs[*v1alpha1.SandboxClaim]{
 		UpdateFunc: func(e event.TypedUpdateEvent[*v1alpha1.SandboxClaim]) bool {
 			return live(e.ObjectOld) != live(e.ObjectNew) || e.ObjectOld.UID != e.ObjectNew.UID || lifecycle.Admitted(e.ObjectOld) && !lifecycle.Admitted(e.ObjectNew) ||
-				lifecycle.Asleep(e.ObjectOld) != lifecycle.Asleep(e.ObjectNew) || lifecycle.Resuming(e.ObjectNew)
+				lifecycle.Asleep(e.ObjectOld) != lifecycle.Asleep(e.ObjectNew) || lifecycle.Resuming(e.ObjectNew) ||
+				lifecycle.Overdue(e.ObjectOld) != lifecycle.Overdue(e.ObjectNew)
 		},
 	}
 }

@@ -3,6 +3,7 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -83,8 +84,10 @@ type Workspaces struct {
 	Provision, ContentScoped        bool
 	StorageClass                    string
 	SessionRetention, CheckInterval time.Duration
-	VersionsKept, MaxPods           int
-	Limits                          task.Limits
+	// SuspensionRetention is zero for the default. See RetentionOfSuspensions.
+	SuspensionRetention   time.Duration
+	VersionsKept, MaxPods int
+	Limits                task.Limits
 }
 
 // Options returns the options of a controller.
@@ -110,3 +113,9 @@ func Soonest(delays ...time.Duration) time.Duration {
 // ClaimMigrator converts a claim of format 1 unless it has another resourceVersion by now, and returns the claim that its handle has
 // afterwards. It writes to the store directly, because no request of the API can rename an object.
 type ClaimMigrator func(ctx context.Context, namespace, name, resourceVersion string) (metav1.Object, error)
+
+// RetentionOfSuspensions returns how long a suspended sandbox is kept. An administrator who keeps sessions for longer
+// than the default does not expect their sandboxes to end sooner.
+func (w Workspaces) RetentionOfSuspensions() time.Duration {
+	return cmp.Or(w.SuspensionRetention, max(30*24*time.Hour, w.SessionRetention))
+}

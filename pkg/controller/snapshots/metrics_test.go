@@ -21,5 +21,5 @@ func TestCollect_ReportsTheShareOfEachNamespace_AndOfTheFullest(t *testing.T) {
 	w := newWorld(t, stored("one", "a", 400), stored("one", "b", 350), stored("two", "c", 500))
 	values := map[string]float64{}
 	w.r.collect(func(_ *metrics.Desc, value float64, labels ...string) { values[strings.Join(labels, "")] = value })
-	assert.Equal(t, map[string]float64{"": 0.75, "one": 0.75, "two": 0.5}, values)
+	assert.Equal(t, map[string]float64{"": 0.6, "one": 0.6, "two": 0.4}, values)
 }

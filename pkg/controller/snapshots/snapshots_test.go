@@ -104,7 +104,7 @@ func TestTake_ThatTheStoreHasStarted_FailsWithoutASecondAttempt_AndLeavesNoArchi
 		snapshotapi.Restarted:    {v1alpha1.ReasonOriginLost, "was restarted"},
 		snapshotapi.TimedOut:     {v1alpha1.ReasonTimedOut, "--snapshot-timeout"},
 		snapshotapi.TooLarge:     {v1alpha1.ReasonTooLarge, "exceed 500 B"},
-		snapshotapi.Full:         {v1alpha1.ReasonStoreFull, "no space left"},
+		snapshotapi.Full:         {v1alpha1.ReasonStoreFull, "store is full"},
 		snapshotapi.RefusedByPod: {v1alpha1.ReasonArchiveFailed, "what the store said"},
 		snapshotapi.StoreFailed:  {v1alpha1.ReasonStoreUnavailable, "what the store said"},
 	} {
@@ -242,6 +242,21 @@ func TestExpiry_CountsFromTheLastUse(t *testing.T) {
 	assert.Nil(t, w.reconciled("new").DeletionTimestamp)
 	w.Now.Step(w.Snapshots.TTL / 10)
 	assert.NotNil(t, w.reconciled("new").DeletionTimestamp)
+}
+
+func TestExpiry_WhateverHasAName_IsKept_AlsoIfItWasStoredWithAnExpiry(t *testing.T) {
+	stored, fresh := setuptest.ReadySnapshot("stored"), setuptest.Snapshot("new")
+	stored.Spec.Name = "earlier"
+	stored.Status.ExpiresAt = &metav1.Time{Time: setuptest.Began.Add(time.Hour)}
+	fresh.Spec.Name = "web"
+	w := newWorld(t, stored, fresh)
+	w.takes(snapshotapi.Report{Done: true})
+	w.Now.Step(2 * w.Snapshots.TTL)
+	for _, name := range []string{"stored", "new"} {
+		kept := w.reconciled(name)
+		assert.Nil(t, kept.DeletionTimestamp, name)
+		assert.Nil(t, kept.Status.ExpiresAt, name)
+	}
 }
 
 func TestName_MovesOnlyToAReadySnapshot_OfTheSameRuntime(t *testing.T) {

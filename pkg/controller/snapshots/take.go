@@ -174,7 +174,7 @@ func (r *Reconciler) explain(err error, overdue bool) error {
 			"--snapshot-max-size): remove files that it does not need, or put them into an image",
 			units.FormatSize(r.Snapshots.MaxBytes))
 	case cause == snapshotapi.Full:
-		return fail(v1alpha1.ReasonStoreFull, "the snapshot store has no space left: delete snapshots, or ask an "+
+		return fail(v1alpha1.ReasonStoreFull, "the snapshot store is full: delete snapshots, or ask an "+
 			"administrator to enlarge its volume")
 	case cause == snapshotapi.RefusedByPod, cause == snapshotapi.Damaged:
 		return fail(v1alpha1.ReasonArchiveFailed, "%v", err)

@@ -83,7 +83,8 @@ func (c *Call) Do(ctx context.Context, send func(*sandboxclient.Sandbox) error) 
 		}
 		return err
 	}
-	if kept := c.answers.reuse(ctx, c.key); kept != nil {
+	// Only a new answer shows whether a loss has been reported meanwhile.
+	if kept := c.answers.reuse(ctx, c.key); kept != nil && filesOfAcquire(kept.status).unknownLoss(ctx) == "" {
 		c.acquired = kept.acquired
 		c.Loss.note(false, kept.sandbox.Mount, kept.sandbox.LastDisruption)
 		if err := try(kept); !IsNotSent(err) {
@@ -103,6 +104,9 @@ func (c *Call) Do(ctx context.Context, send func(*sandboxclient.Sandbox) error) 
 			}
 		}
 		c.acquired = got
+		if err := c.refuseIfLost(ctx, c.Route.Namespace, filesOfAcquire(got.status)); err != nil {
+			return err
+		}
 		if err = try(c.answers.keep(ctx, c.key, got)); !IsNotSent(err) {
 			return err
 		}

@@ -12,6 +12,9 @@ import (
 // spec.WaitSeconds. Repeating it does no harm, because equal changes make no second proposal.
 func (a Runtime) Propose(ctx context.Context, info *v1alpha1.SandboxInfo,
 	spec v1alpha1.SandboxSyncSpec) (v1alpha1.SandboxSyncStatus, error) {
+	if err := a.refuseIfLost(ctx, a.Route.Namespace, filesOfInfo(info)); err != nil {
+		return v1alpha1.SandboxSyncStatus{}, err
+	}
 	spec.UID = info.ClaimUID
 	var answer *v1alpha1.SandboxSync
 	err := a.retryIfServed(ctx, "sandboxclaims/propose", func() (err error) {

@@ -33,6 +33,8 @@ const (
 	ReasonUnsupported metav1.StatusReason = "Unsupported"
 	// ReasonSnapshotFailed says that a snapshot ended in the phase Failed. The sandbox is unchanged.
 	ReasonSnapshotFailed metav1.StatusReason = "SnapshotFailed"
+	// ReasonLost says that the sandbox has lost files which the caller assumes. The call has not run.
+	ReasonLost metav1.StatusReason = "Lost"
 	// ReasonCancelled says that the caller has gone, or has lost its access.
 	ReasonCancelled metav1.StatusReason = "Cancelled"
 )
@@ -43,6 +45,8 @@ type Refusal struct {
 	Message string
 	// Status is the code of the API server's Status. It is zero if the reason is the gateway's own.
 	Status int
+	// FilesID is the value of FilesHeader, if the reason is ReasonLost.
+	FilesID string
 }
 
 // Refuse returns a refusal of the gateway's own.

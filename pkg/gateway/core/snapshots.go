@@ -28,6 +28,9 @@ const (
 // Snapshot requests a snapshot of a sandbox, and returns it in whatever phase it has after spec.WaitSeconds.
 func (a Runtime) Snapshot(ctx context.Context, info *v1alpha1.SandboxInfo,
 	spec v1alpha1.SnapshotTakeSpec) (v1alpha1.SnapshotInfo, error) {
+	if err := a.refuseIfLost(ctx, a.Route.Namespace, filesOfInfo(info)); err != nil {
+		return v1alpha1.SnapshotInfo{}, err
+	}
 	spec.UID = info.ClaimUID
 	var answer *v1alpha1.SnapshotTake
 	err := a.retryIfServed(ctx, "sandboxclaims/snapshot", func() (err error) {

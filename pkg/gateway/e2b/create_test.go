@@ -72,8 +72,8 @@ func TestCreate_RefusesWhatItCannotHonourBeforeItAcquires(t *testing.T) {
 		`{"timeout": -1}`:                       "timeout is -1",
 		`{"cpuCount": -2}`:                      "must not be negative",
 		`{"memoryMB": 9007199254740992}`:        "9007199254740992",
-		`{"pausedRetentionSeconds": 3600}`:      "--session-retention",
-		`{"pausedRetentionSeconds": null}`:      "--session-retention",
+		`{"pausedRetentionSeconds": 3600}`:      "--suspension-retention",
+		`{"pausedRetentionSeconds": null}`:      "--suspension-retention",
 		`{"newRestriction": true}`:              "newRestriction",
 	} {
 		f := newFixture(t)

@@ -80,7 +80,7 @@ const (
 		"class, as kubectl sandbox init --volume does, and reach its files through a sandbox"
 	noSecrets = "secrets are not supported: use a Connection, which adds a credential to requests " +
 		"without showing it to the sandbox, or envs"
-	noRetention = "a paused sandbox has no retention of its own: the server's --session-retention ends every suspension"
+	noRetention = "a paused sandbox has no retention of its own: the server's --suspension-retention ends every suspension"
 )
 
 // unsupported are the routes without a counterpart.

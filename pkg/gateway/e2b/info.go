@@ -67,7 +67,7 @@ type details struct {
 		OnTimeout  string `json:"onTimeout"`
 		AutoResume bool   `json:"autoResume"`
 	} `json:"lifecycle"`
-	// The Python SDK fails without these two. They are always null, because only the server knows its retention.
+	// The Python SDK fails without these two. The first is always null, because a sandbox has no retention of its own.
 	PausedRetentionSeconds *int64       `json:"pausedRetentionSeconds"`
 	ExpiresAt              *metav1.Time `json:"expiresAt"`
 }
@@ -76,6 +76,7 @@ func (x exchange) describe(info *v1alpha1.SandboxInfo) details {
 	out := details{
 		identity: x.identify(info), StartedAt: info.CreatedAt, EndAt: *cmp.Or(info.EndAt, &never), State: "running", Metadata: info.Metadata,
 		CPUCount: valueOf(info.CPU), MemoryMB: valueOf(info.Memory) >> 20, DiskSizeMB: valueOf(info.Disk) >> 20,
+		ExpiresAt: info.RetainedUntil,
 	}
 	for _, mount := range info.Volumes {
 		out.VolumeMounts = append(out.VolumeMounts, volumeMount{Name: mount.Name, Path: mount.MountPath})

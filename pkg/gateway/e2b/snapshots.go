@@ -86,7 +86,7 @@ func (x exchange) takeSnapshot(source *v1alpha1.SandboxInfo,
 	spec v1alpha1.SnapshotTakeSpec) (v1alpha1.SnapshotInfo, error) {
 	// The SDKs retry some statuses, and send no idempotency key by which the repeated request could be recognised.
 	x.w.Header().Set("Should-Retry", "false")
-	return x.runtime.AwaitSnapshot(x.r.Context(), source, spec)
+	return x.runtime.AwaitSnapshot(core.GuardFiles(x.r.Context(), x.r), source, spec)
 }
 
 func (x exchange) listSnapshots() error {

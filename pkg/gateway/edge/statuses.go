@@ -33,6 +33,7 @@ var statuses = map[metav1.StatusReason][E2B + 1]int{
 	core.ReasonInterrupted:               {Native: http.StatusBadGateway},
 	core.ReasonUnsupported:               {Native: http.StatusNotImplemented},
 	core.ReasonSnapshotFailed:            {Native: http.StatusInternalServerError},
+	core.ReasonLost:                      {Native: http.StatusGone},
 	core.ReasonCancelled:                 {E2B: http.StatusServiceUnavailable},
 	metav1.StatusReasonUnauthorized:      {Native: http.StatusUnauthorized},
 	metav1.StatusReasonForbidden:         {Native: http.StatusForbidden},
@@ -47,6 +48,7 @@ var statuses = map[metav1.StatusReason][E2B + 1]int{
 	v1alpha1.StatusReasonSuspended:      {Streams: http.StatusBadGateway},
 	v1alpha1.StatusReasonMaxPerSession:  {E2B: http.StatusTooManyRequests},
 	v1alpha1.StatusReasonMaxInstances:   {E2B: http.StatusTooManyRequests},
+	v1alpha1.StatusReasonMaxSuspended:   {E2B: http.StatusTooManyRequests},
 	v1alpha1.StatusReasonMaxSnapshots:   {E2B: http.StatusTooManyRequests},
 	v1alpha1.StatusReasonUnknownSandbox: {E2B: http.StatusNotFound},
 	v1alpha1.StatusReasonNoWorkspace:    {E2B: http.StatusBadRequest},
@@ -76,6 +78,9 @@ func (routes Routes) Explain(err error) core.Refusal {
 // WriteRefusal answers in the form of E2B's errors, whose code is a status or the name that Connect has for it.
 func WriteRefusal(w http.ResponseWriter, code any, refused core.Refusal) {
 	w.Header().Set(ReasonHeader, string(refused.Reason))
+	if refused.FilesID != "" {
+		w.Header().Set(core.FilesHeader, refused.FilesID)
+	}
 	SetRetryAfter(w, refused.Status)
 	WriteJSON(w, refused.Status, map[string]any{"code": code, "message": refused.Message})
 }

@@ -67,6 +67,11 @@ func (c *call) callTool(ctx context.Context, asked *mcp.CallToolRequest) (mcp.Re
 		result = &toolResult{IsError: true} // frameworks show it to the model
 		result.Meta = mcp.Meta{MetaReason: refused.Reason}
 		result.addText(refused.Error())
+		if refused.Reason == core.ReasonLost {
+			result.Meta[metaFilesID] = refused.FilesID
+			result.ResultType = resultComplete
+			return result, nil
+		}
 	case err != nil:
 		return nil, err
 	default:

@@ -108,7 +108,11 @@ func (h *handler) serve(w *response, r *http.Request) error {
 	_ = connection.SetReadDeadline(time.Time{})
 	r, done := h.requests.Begin(w, r, body)
 	defer done()
-	asked := &request{ctx: r.Context(), route: route, room: func(answer int) error { return memory.grow(size + answer) }}
+	ctx := r.Context()
+	if r.Header.Get(core.FilesHeader) != "" { // only our packages send it, and an agent gets a notice instead
+		ctx = core.GuardFiles(ctx, r)
+	}
+	asked := &request{ctx: ctx, route: route, room: func(answer int) error { return memory.grow(size + answer) }}
 	defer every(h.core.Clock, heartbeat, w.beat)()
 	h.mcp.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), requestKey{}, asked)))
 	return nil

@@ -88,6 +88,7 @@ type acquireAnswer struct {
 	Info     *v1alpha1.SandboxInfo     `json:"info"`
 	Settings *v1alpha1.SandboxSettings `json:"settings,omitempty"`
 	ClaimUID types.UID                 `json:"claimUID,omitempty"`
+	FilesID  string                    `json:"filesID"`
 }
 
 func acquire(ctx context.Context, runtime core.Runtime, request acquireRequest) (_ any, err error) {
@@ -108,6 +109,7 @@ func acquire(ctx context.Context, runtime core.Runtime, request acquireRequest) 
 	}
 	return acquireAnswer{
 		Token: status.Token, Info: status.Info, Settings: status.Settings, ClaimUID: status.ClaimUID,
+		FilesID: core.InitialFilesID(status),
 	}, err
 }
 

@@ -83,7 +83,7 @@ func onSandbox[Request any](serve func(context.Context, core.Runtime, Request) (
 		if err := edge.DecodeBody(r, &request); err != nil {
 			return nil, err
 		}
-		return serve(r.Context(), runtime, request)
+		return serve(core.GuardFiles(r.Context(), r), runtime, request)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/edge"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/internal/calllog"
 )
 
@@ -33,6 +34,30 @@ const (
 	// any case, so the message itself must say what has happened.
 	stoppedMessage = "the sandbox was killed or paused, or has timed out"
 )
+
+// assumesFiles reports whether a request is refused after a loss of files. A check of health must not use that up. Nor
+// must a request about a process that has run, or one that names only a boot, because the tool server refuses those.
+func assumesFiles(r *http.Request) bool {
+	procedure, aboutProcesses := strings.CutPrefix(r.URL.Path, "/process.Process/")
+	aboutOneThatRan := aboutProcesses && !slices.Contains([]string{"Start", "Run", "List"}, procedure)
+	namesOnlyABoot := r.URL.Query().Has("bootID") && r.Header.Get(core.FilesHeader) == ""
+	return r.URL.Path != "/health" && !aboutOneThatRan && !namesOnlyABoot
+}
+
+// refuseE2B reports a loss in a form whose message E2B's SDKs show, and that they do not take for a missing file.
+func refuseE2B(w http.ResponseWriter, r *http.Request, refused core.Refusal) {
+	const code = "data_loss"
+	switch {
+	case r.Header.Get("Content-Type") == connectStream: // the JavaScript SDK ignores the body of any other status
+		w.Header().Set("Content-Type", connectStream)
+		_, _ = w.Write(errorFrame(code, refused.Message)) // the caller has gone
+	case r.URL.Path == "/execute", strings.HasPrefix(r.URL.Path, "/contexts"): // here it reads only that of a 404
+		refused.Status = http.StatusNotFound
+		edge.WriteRefusal(w, refused.Status, refused)
+	default:
+		edge.WriteRefusal(w, code, refused)
+	}
+}
 
 // reportLoss puts an unreported loss into the beginning of an answer, if that has a place for it. Only the result
 // of code or of a process counts as reporting it, because clients ignore some errors.

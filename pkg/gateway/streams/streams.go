@@ -83,6 +83,10 @@ func (h *Handler) Register(mux *http.ServeMux) {
 			}
 			if err != nil {
 				refused := explain(err, core.ErrInvalidGrant)
+				if refused.Reason == core.ReasonLost && r.Header.Get(e2bSandboxHeader) != "" {
+					refuseE2B(w, r, refused)
+					return
+				}
 				var code any = refused.Status
 				if name := connectCodes[refused.Status]; name != "" && strings.Contains(pattern, ".") {
 					code = name
@@ -185,7 +189,11 @@ func (h *Handler) forward(w http.ResponseWriter, r *http.Request, s *stream, c *
 // send returns the tool server's answer, if that may be passed on.
 func send(s *stream, c *core.Call, r *http.Request) (*http.Response, error) {
 	request := withMetadata(requestToFront(r, c.Route), r.Header)
-	answer, err := c.Send(s.ctx, 0, request, s.cut)
+	ctx := s.ctx
+	if assumesFiles(r) {
+		ctx = core.GuardFiles(ctx, r)
+	}
+	answer, err := c.Send(ctx, 0, request, s.cut)
 	if broken, ok := errors.AsType[*core.Refusal](err); ok && broken.Reason == core.ReasonInterrupted {
 		return nil, core.Refuse(broken.Reason, "%s", strings.TrimSpace(explainBreak(s.ctx, c)+" "+broken.Message))
 	}

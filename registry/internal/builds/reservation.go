@@ -83,11 +83,11 @@ func (r *reservation) check(size int64) error {
 	if err != nil {
 		return err
 	}
-	r.available = r.limits.NamespaceBytes - used
+	r.available = r.limits.BytesFor(r.upload) - used
 	if size > r.available {
 		return apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("the snapshots and uploads of a namespace may take "+
-			"%s (the server's --snapshot-namespace-size), and %s are left: delete snapshots, or copy fewer files",
-			units.FormatSize(r.limits.NamespaceBytes), units.FormatSize(max(r.available, 0))))
+			"%s, and %s are left: delete snapshots, or copy fewer files",
+			r.limits.DescribeBytesFor(r.upload), units.FormatSize(max(r.available, 0))))
 	}
 	return nil
 }

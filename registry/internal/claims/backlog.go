@@ -14,38 +14,45 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 )
 
-// Backlog has the names of the claims that wait for a sandbox, by AgentRuntime. It follows this replica's watch, so it
-// may miss the claims of the last moment. The zero value is empty.
+// Backlog has the names of the claims that wait for a sandbox, and of those that are suspended. It follows this replica's
+// watch, so it may miss the claims of the last moment. The zero value is empty.
 type Backlog struct {
-	mu      sync.Mutex
-	waiting map[types.NamespacedName]sets.Set[string]
+	mu                 sync.Mutex
+	waiting, suspended byRuntime
+}
+
+// byRuntime has the names of claims by their AgentRuntime.
+type byRuntime map[types.NamespacedName]sets.Set[string]
+
+func (r *byRuntime) set(claim *sandbox.SandboxClaim, belongs bool) {
+	if *r == nil {
+		*r = byRuntime{}
+	}
+	runtime := types.NamespacedName{Namespace: claim.Namespace, Name: callers.RuntimeOf(claim)}
+	switch names := (*r)[runtime]; {
+	case belongs && names == nil:
+		(*r)[runtime] = sets.New(claim.Name)
+	case belongs:
+		names.Insert(claim.Name)
+	case names.Delete(claim.Name).Len() == 0:
+		delete(*r, runtime)
+	}
 }
 
 func (b *Backlog) reset() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.waiting = nil
+	b.waiting, b.suspended = nil, nil
 }
 
 // Set records the state of a claim.
 func (b *Backlog) Set(claim *sandbox.SandboxClaim, exists bool) {
+	versioned := Versioned(claim)
+	live := exists && lifecycle.Live(versioned.Status.Phase, claim.DeletionTimestamp != nil)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	runtime := types.NamespacedName{Namespace: claim.Namespace, Name: callers.RuntimeOf(claim)}
-	waits := claim.Status.SandboxName == "" || lifecycle.WaitsToWake(Versioned(claim))
-	if exists && waits && lifecycle.Live(v1alpha1.Phase(claim.Status.Phase), claim.DeletionTimestamp != nil) {
-		if b.waiting == nil {
-			b.waiting = map[types.NamespacedName]sets.Set[string]{}
-		}
-		if b.waiting[runtime] == nil {
-			b.waiting[runtime] = sets.Set[string]{}
-		}
-		b.waiting[runtime].Insert(claim.Name)
-		return
-	}
-	if b.waiting[runtime].Delete(claim.Name); b.waiting[runtime].Len() == 0 {
-		delete(b.waiting, runtime)
-	}
+	b.waiting.set(claim, live && (claim.Status.SandboxName == "" || lifecycle.WaitsToWake(versioned)))
+	b.suspended.set(claim, live && lifecycle.Asleep(versioned))
 }
 
 // Len returns how many claims of an AgentRuntime wait.
@@ -53,6 +60,19 @@ func (b *Backlog) Len(namespace, name string) int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.waiting[types.NamespacedName{Namespace: namespace, Name: name}].Len()
+}
+
+// AdmitSuspension refuses a request that would lead to another suspended claim, if the AgentRuntime has too many.
+func (b *Backlog) AdmitSuspension(namespace, name string) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	count := b.suspended[types.NamespacedName{Namespace: namespace, Name: name}].Len()
+	if count < lifecycle.MaxAsleep {
+		return nil
+	}
+	return refusal.New(v1alpha1.StatusReasonMaxSuspended, "", "AgentRuntime %s/%s has %d suspended sandboxes, and its "+
+		"limit is %d, so it neither suspends another on request nor creates one that would be suspended: release those "+
+		"that you no longer need, or use another runtime", namespace, name, count, lifecycle.MaxAsleep)
 }
 
 // Admit refuses another claim of an AgentRuntime if too many of its claims wait. The runtime may be nil.

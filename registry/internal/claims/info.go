@@ -20,7 +20,7 @@ func infoOf(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) *v1alpha1.Sandbox
 	info := &v1alpha1.SandboxInfo{
 		ClaimName: claim.Name, ClaimUID: claim.UID, SessionID: spec.SessionID, Handle: spec.Handle, Metadata: spec.Metadata,
 		CreatedAt: createdAt(claim), KeepUntil: status.KeepUntil, EndAt: status.EndAt, SuspendAtEnd: spec.SuspendAtEnd, AutoResume: spec.AutoResume,
-		Settings: &settings,
+		Settings: &settings, RetainedUntil: status.RetainedUntil, LastLoss: status.LastLoss,
 	}
 	info.State, _ = lifecycle.StateOf(claim)
 	if s == nil {

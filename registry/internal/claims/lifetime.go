@@ -12,6 +12,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 )
 
@@ -60,6 +61,11 @@ func (r *TouchREST) suspend(ctx context.Context, claim *sandbox.SandboxClaim, dr
 	if reason, why := lifecycle.SuspensionRefusal(&s.Spec); reason != "" {
 		return nil, refusal.New(reason, claim.Name, "sandbox %s cannot be suspended, because %s", claim.Name, why)
 	}
+	if claim.Status.Suspension == nil { // a repeated request only waits for the snapshot
+		if err := r.claims.Waiters.Backlog.AdmitSuspension(claim.Namespace, callers.RuntimeOf(claim)); err != nil {
+			return nil, err
+		}
+	}
 	if !dryRun {
 		claim, err = r.claims.UpdateStatus(ctx, claim, func(fresh *sandbox.SandboxClaim) (bool, error) {
 			if err := Usable(fresh); err != nil || isSuspended(fresh) {
@@ -73,6 +79,9 @@ func (r *TouchREST) suspend(ctx context.Context, claim *sandbox.SandboxClaim, dr
 		if err != nil {
 			return nil, err
 		}
+	}
+	if lifecycle.Retrying(Versioned(claim), r.claims.Clock.Now()) { // the last failure is not this request's
+		return claim, nil
 	}
 	return claim, suspensionFailure(claim)
 }

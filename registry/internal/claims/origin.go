@@ -77,6 +77,9 @@ func (b byHand) beginCreate(ctx context.Context, obj runtime.Object, _ *metav1.C
 	if err != nil {
 		return nil, err
 	}
+	if err := b.backlog.AdmitSuspension(request.NamespaceValue(ctx), name); err != nil { // its class may suspend it
+		return nil, err
+	}
 	return done, b.backlog.Admit(request.NamespaceValue(ctx), name, owner)
 }
 

@@ -34,7 +34,8 @@ var columns = []metav1.TableColumnDefinition{
 	{Name: "Class", Type: "string", Priority: 1, Description: "The class of its sandbox."},
 	{Name: "Addresses", Type: "string", Priority: 1, Description: "Where the sandbox can be reached, as port=host:port."},
 	{Name: "Idle", Type: "string", Priority: 1, Description: "How long ago it was last used."},
-	{Name: "Release", Type: "string", Priority: 1, Description: "When it is deleted because its conversation has ended."},
+	{Name: "Release", Type: "string", Priority: 1, Description: "When it is deleted because its conversation has ended, " +
+		"or its retention as a suspended sandbox is over."},
 	{Name: "Disruption", Type: "string", Description: "Why and when the sandbox last lost processes or files."},
 	{Name: "Settings", Type: "string", Description: "The image and the size that it has chosen instead of its class's, " +
 		"and no-network if it has given up the network."},
@@ -75,7 +76,7 @@ func disruption(claim *sandbox.SandboxClaim) string {
 }
 
 func release(claim *sandbox.SandboxClaim) string {
-	at := claim.Status.ReleaseAt
+	at := cmp.Or((*metav1.Time)(claim.Status.ReleaseAt), claim.Status.RetainedUntil)
 	if at == nil {
 		return ""
 	}

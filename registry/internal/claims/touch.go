@@ -92,17 +92,20 @@ func (r *TouchREST) Create(ctx context.Context, name string, obj runtime.Object,
 // write records the use of a claim, and the other changes that a touch asks for.
 func (r *TouchREST) write(ctx context.Context, claim *sandbox.SandboxClaim, spec *sandbox.SandboxTouchSpec,
 	idleTimeout time.Duration) (*sandbox.SandboxClaim, error) {
+	claim, err := r.claims.markReported(ctx, claim, lastLoss, spec.ReportedDisruption)
+	if err != nil {
+		return nil, err
+	}
 	if err := Awake(claim); err != nil {
 		return nil, err
 	}
 	if (spec.KeepUntil != nil || spec.EndAt != nil) && lifecycle.Overdue(Versioned(claim)) {
 		return nil, suspensionFailure(claim) // no lifetime would hold
 	}
-	claim, err := r.claims.Touch(ctx, claim, idleTimeout, spec.KeepRelease)
-	if err != nil {
+	if claim, err = r.claims.Touch(ctx, claim, idleTimeout, spec.KeepRelease); err != nil {
 		return nil, err
 	}
-	if claim, err = r.claims.markReported(ctx, claim, spec.ReportedDisruption); err != nil {
+	if claim, err = r.claims.markReported(ctx, claim, lastDisruption, spec.ReportedDisruption); err != nil {
 		return nil, err
 	}
 	lifetime := lifecycle.Lifetime{KeepUntil: spec.KeepUntil, EndAt: spec.EndAt}

@@ -59,12 +59,18 @@ func (c *Store) MarkUsed(claim *sandbox.SandboxClaim) {
 	claim.Status.ReleaseAt, claim.Status.ReleasedAt = nil, nil
 }
 
-// markReported records that the agent was told of the disruption of this time, unless there is a later one. at may be
-// nil.
+func lastDisruption(claim *sandbox.SandboxClaim) *sandbox.Disruption {
+	return claim.Status.LastDisruption
+}
+
+func lastLoss(claim *sandbox.SandboxClaim) *sandbox.Disruption { return claim.Status.LastLoss }
+
+// markReported records that a caller was told of the disruption in a field, if that is still the one of this time. at
+// may be nil.
 func (c *Store) markReported(ctx context.Context, claim *sandbox.SandboxClaim,
-	at *metav1.MicroTime) (*sandbox.SandboxClaim, error) {
+	field func(*sandbox.SandboxClaim) *sandbox.Disruption, at *metav1.MicroTime) (*sandbox.SandboxClaim, error) {
 	due := func(claim *sandbox.SandboxClaim) bool {
-		last := (*v1alpha1.Disruption)(claim.Status.LastDisruption)
+		last := (*v1alpha1.Disruption)(field(claim))
 		return at != nil && last.Unreported() && last.Same(&v1alpha1.Disruption{At: *at})
 	}
 	if !due(claim) {
@@ -74,7 +80,7 @@ func (c *Store) markReported(ctx context.Context, claim *sandbox.SandboxClaim,
 		if !due(fresh) {
 			return false, nil
 		}
-		fresh.Status.LastDisruption.Reported = true
+		field(fresh).Reported = true
 		return true, nil
 	})
 }

@@ -136,7 +136,7 @@ class Losses(Case):
         commands.run("for i in $(seq 100); do /bin/true; done")
         started = commands.run("sleep 600", background=True)
         connected = commands.connect(started.pid)
-        self.assertRaises(SandboxError, commands.run, DIE, timeout=0)
+        self.restart(commands)
         successor = self.start_with_pid(commands, started.pid)
         for handle in (started, connected):
             self.assertRaises(ToolError, handle.wait, timeout=60)
@@ -148,8 +148,12 @@ class Losses(Case):
         while (handle := commands.run(["sleep", "600"], background=True)).pid != pid:
             handle.kill()
             if handle.pid > pid:
-                self.assertRaises(SandboxError, commands.run, DIE, timeout=0)
+                self.restart(commands)
         return handle
+
+    def restart(self, commands):
+        self.assertRaises(SandboxError, commands.run, DIE, timeout=0)
+        self.assertRaises(Lost, commands.list)
 
 
 class Batches(Case):

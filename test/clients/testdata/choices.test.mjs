@@ -104,6 +104,7 @@ test("a handle from connect is tied to the tool server that has the process", as
   const { commands } = await create(t);
   const handle = await commands.connect((await commands.run("sleep 600", { background: true })).pid);
   await assert.rejects(commands.run(die, { timeout: 0 }));
+  await assert.rejects(commands.list(), Lost);
   await assert.rejects(handle.wait(), { reason: "NotFound", message: /has restarted or got a new pod/ });
   assert.equal(await handle.kill(), false);
 });

@@ -3,7 +3,7 @@
 import unittest
 from contextlib import suppress
 
-from omnia_sandboxes import Interrupted, Sandbox, SandboxError
+from omnia_sandboxes import Interrupted, Lost, Sandbox, SandboxError
 
 # SIGQUIT ends the tool server at once, and with it the container.
 DIE = "kill -QUIT 1; sleep 600"
@@ -25,6 +25,7 @@ class Deaths(unittest.TestCase):
         self.assertEqual(died.error.name, "ContextDied")
         self.assertRegex(died.error.value, RESTARTED)
 
+        self.assertRaisesRegex(Lost, RESTARTED, self.sandbox.run_code, "x = 2")
         after = self.sandbox.run_code("x")
         self.assertEqual((after.error.name, after.stderr), ("NameError", ""))
         self.assertRegex(after.notice, RESTARTED)
@@ -36,6 +37,7 @@ class Deaths(unittest.TestCase):
         context = self.sandbox.code_contexts.create()
         for call in (
             lambda: self.sandbox.commands.run(DIE, timeout=0),
+            lambda: self.sandbox.files.exists("."),
             unwatched.wait,
             lambda: unwatched.send_stdin("input"),
             lambda: self.sandbox.run_code("1", context=context),
@@ -49,6 +51,7 @@ class Deaths(unittest.TestCase):
     def test_a_command_that_runs_and_the_command_after_it(self):
         with self.assertRaisesRegex(Interrupted, RESTARTED):
             self.sandbox.commands.run(DIE)
+        self.assertRaisesRegex(Lost, RESTARTED, self.sandbox.call, "run_command", {"command": "touch missing"})
         with self.assertRaisesRegex(FileNotFoundError, RESTARTED):
             self.sandbox.files.read("missing")
         self.assertRegex(self.sandbox.commands.run("true").notice, RESTARTED)

@@ -6,8 +6,12 @@ import { Sandbox } from "../../../clients/typescript/index.js";
 
 const restarted = /sandbox was restarted/;
 const sandbox = await Sandbox.create("my-agent");
-const die = () => assert.rejects(sandbox.commands.run("kill -QUIT 1; sleep 600", { timeout: 0 }), restarted);
 after(() => sandbox.kill());
+
+async function die() {
+  await assert.rejects(sandbox.commands.run("kill -QUIT 1; sleep 600", { timeout: 0 }), restarted);
+  await assert.rejects(sandbox.call("run_command", { command: "true" }), { name: "Lost", message: restarted });
+}
 
 test("the next code has the notice", async () => {
   await die();

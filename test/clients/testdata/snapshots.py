@@ -103,6 +103,7 @@ class Snapshots(unittest.TestCase):
         self.addCleanup(fork.kill, now=True)
         fork.files.write("/opt/version", "2")
         self.assertRaises(SandboxError, fork.commands.run, DIE, timeout=0)
+        self.assertRaisesRegex(SandboxError, "snapshot of .* has not run", fork.snapshot)
         result = fork.commands.run("cat /opt/version")
         self.assertEqual(result.stdout, "1")
         self.assertIn("snapshot", result.notice)

@@ -76,6 +76,7 @@ test("a fork with a new pod gets its files back", async (t) => {
   t.after(() => fork.kill({ now: true }));
   await fork.files.write("version", "2");
   kubectl("delete", "pods", "--all");
+  await assert.rejects(fork.files.read("version"), { name: "Lost" });
   const { stdout, notice } = await fork.commands.run("cat version");
   assert.equal(stdout, "1");
   assert.match(notice, /snapshot/);

@@ -236,10 +236,10 @@ REFUSED = {
         "cannot keep memory",
     ),
     "update_network": (lambda sdk, sandbox: sandbox.update_network({"allow_out": ["example.com"]}), "sandbox allow"),
-    "set_paused_retention": (lambda sdk, sandbox: sandbox.set_paused_retention(3600), "--session-retention"),
+    "set_paused_retention": (lambda sdk, sandbox: sandbox.set_paused_retention(3600), "--suspension-retention"),
     "paused_retention": (
         lambda sdk, _: sdk.Sandbox.create(lifecycle={"paused_retention": 3600}),
-        "--session-retention",
+        "--suspension-retention",
     ),
     "cpu_count": (lambda sdk, _: sdk.Sandbox.create(cpu_count=8), "maxCPU"),
     "memory_mb": (lambda sdk, sandbox: sandbox.connect(on_resume={"memory_mb": 8192}), "memoryMB.*cannot be changed"),

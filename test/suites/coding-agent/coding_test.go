@@ -174,6 +174,9 @@ func losesItsSandbox(c actor.Coder) {
 	c.Does("kubectl delete pods -n $NS --all")
 	one.isTold("its pod was deleted. All processes and files from before are gone.", other)
 	assert.Contains(c.T, c.Does("kubectl sandbox ls -n $NS"), "PodLost (")
+	const download = `kubectl sandbox cp -n $NS $(kubectl sandbox ls -n $NS -o jsonpath={..metadata.name}):/work "$1"`
+	assert.Contains(c.T, c.Fails(download, c.T.TempDir()), "has lost files")
+	c.Does(download, c.T.TempDir())
 	assert.Regexp(c.T, `Disrupted: .* ago \(PodLost\): .*its pod was deleted`,
 		c.Does("kubectl sandbox why -n $NS $(kubectl sandbox ls -n $NS -o jsonpath={..metadata.name})"))
 	assert.Equal(c.T, "PodLost\nPodLost", c.Does(one.Exports()+`PYTHONPATH="$ROOT/bin/python" python3 -Bc "$1"; cd npm; node --input-type=module -e "$2"`,
@@ -196,9 +199,15 @@ func exceedsLimits(c actor.Coder) {
 	assert.Regexp(c.T, "memory limit of 96 ?Mi", one.run("dd if=/dev/zero of=/dev/null bs=200M count=1").text())
 	one.run("true")
 
-	one.prints("dd if=/dev/zero of=large bs=1M count=16")
+	one.prints("echo wanted >kept")
+	assert.Regexp(c.T, "memory limit of 96 ?Mi", one.run("for i in $(seq 5000); do sleep 200 & done").text())
+	assert.Regexp(c.T, "killed because it wrote to a full disk", other.run("cat /dev/zero >/tmp/large").text())
+	assert.Regexp(c.T, "wanted", one.run("rm /tmp/large; cat kept").text())
+
+	// The kubelet is the backstop for what the tool server cannot see.
+	one.run("mkdir hidden; exec 3>hidden/large; chmod 0 hidden; head -c 530m /dev/zero >&3")
 	c.Sees("Evicted (", "kubectl sandbox ls -n $NS")
-	other.isTold(`evicted .*volume "work" at /work exceeds the limit "8Mi"`, one)
+	other.isTold(`evicted .*volume "work" at /work exceeds the limit "520Mi"`, one)
 }
 
 func knowsItsLimits(c actor.Coder) {

@@ -24,6 +24,7 @@ func TestFullRoot(t *testing.T) {
 		"Debian's packages":     installsPackages,
 		"images and users":      func(e actor.Evaluator) { e.Inits(""); e.PassesUnittest("test_images") },
 		"a lost sandbox":        func(e actor.Evaluator) { e.Inits(""); e.PassesUnittest("test_losses") },
+		"lost files":            func(e actor.Evaluator) { e.Inits("--snapshots"); e.PassesUnittest("test_lost_files") },
 		"a size":                choosesASize,
 		"a pool and no network": givesUpTheNetwork,
 		"a rate limit":          waitsOutARateLimit,
@@ -61,7 +62,7 @@ func choosesASize(e actor.Evaluator) {
 	require.NoError(e.T, yaml.Unmarshal([]byte(e.Does(ofSandbox)), &resources))
 	assert.Equal(e.T, "2", resources.Limits.Cpu().String())
 	assert.Equal(e.T, "2Gi", resources.Limits.Memory().String())
-	assert.Equal(e.T, "3Gi", resources.Limits.StorageEphemeral().String())
+	assert.Equal(e.T, "3840Mi", resources.Limits.StorageEphemeral().String(), "the backstop for 3Gi")
 	// The class requests 50m of its 1 CPU, and 64Mi of its 512Mi.
 	assert.Equal(e.T, "100m", resources.Requests.Cpu().String())
 	assert.Equal(e.T, "256Mi", resources.Requests.Memory().String())

@@ -103,7 +103,7 @@ func exceedsSnapshotLimits(e actor.Evaluator) {
 func overfillsACache(e actor.Evaluator) {
 	e.Inits("--snapshots --image " + framework.BusyboxImage)
 	e.WritesDockerfile("FROM " + framework.BusyboxImage + "\nARG N\nRUN head -c 41943040 /dev/urandom >/data")
-	assert.Equal(e.T, "3 2 1", e.RunsPython(`import asyncio, os, pathlib
+	assert.Regexp(e.T, "(?m)^3 2 1$", e.RunsPython(`import asyncio, os, pathlib
 from omnia_sandboxes._evaluations.harness import Container, Recipe, Run
 folder = pathlib.Path(`+strconv.Quote(filepath.Join(e.Dir, e.NS))+`)
 count = lambda: len(Sandbox.list_snapshots("my-agent"))
@@ -158,7 +158,7 @@ func fillsTheDisk(e actor.Evaluator) {
 	source := startsWithData(e, 10)
 	faults.StartsTicking(e.Person, source)
 	e.Does("kubectl sandbox snapshot -n $NS $1 first", source)
-	assert.Regexp(e.T, `\(StoreFull\): .*no space left`, e.Fails("kubectl sandbox snapshot -n $NS $1 second", source))
+	assert.Regexp(e.T, `\(StoreFull\): .*store is full`, e.Fails("kubectl sandbox snapshot -n $NS $1 second", source))
 	faults.SeesTicking(e.Person, source)
 	faults.SeesArchives(e.Person, folder, 1)
 	restoresDataOf(e, source, "first")

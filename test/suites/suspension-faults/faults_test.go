@@ -97,7 +97,6 @@ func suspendsWithoutTheStore(e actor.Evaluator) {
 func isTooLargeToSuspend(e actor.Evaluator) {
 	e.Inits("--snapshots --image " + framework.BusyboxImage)
 	e.PassesSnapshotTest("test_too_large")
-	e.Sees("(TooLarge)", "kubectl get events -n $NS --field-selector reason=Reaped")
 	faults.SeesArchives(e.Person, e.StoreFolder(), 0)
 }
 

@@ -17,6 +17,7 @@ from .. import _gateway, _settings
 from .._client import Client
 from .._errors import Ended, Interrupted, Limit, Lost, NotReady, SandboxError, ToolError, interrupted, wrong_option
 from . import http, mcp
+from .files import FILES_HEADER, KnownFiles
 from .http import Response
 from .refusals import ReadError, checked, tool_error
 from .wait import Wait, together
@@ -110,6 +111,7 @@ class Front:
         self.boot_id: str | None = None
         self.fail_on_loss = False
         self.killed = False
+        self.files = KnownFiles()
         # With fail_on_loss, the other members of its group by name.
         self.others: Mapping[str, Front] = {}
         self._user: str | None = None
@@ -157,7 +159,7 @@ class Front:
         url = f"{self._gateway}/api/{action}/{_gateway.must_exist(route) if must_exist else route}"
         data = json.dumps({name: value for name, value in body.items() if value is not None}).encode()
         headers = {"Content-Type": "application/json", **(headers or {}), **await self.client._authorize()}
-        with await checked(await http.send(self.client, "POST", url, headers, data, deadline)) as response:
+        with await checked(await self._request("POST", url, headers, data, deadline)) as response:
             return await response.json()
 
     async def upload(self, token: str, archive: AsyncIterator[bytes], size: int) -> None:
@@ -192,7 +194,7 @@ class Front:
             raise _cannot_switch(self._user)
         await self.check_unchanged(deadline)
         try:
-            result = await mcp.call(self.client, self.url, tool, arguments, deadline, on_progress)
+            result = await mcp.call(self.client, self.url, tool, arguments, deadline, on_progress, self.files)
         except (Interrupted, ToolError) as error:
             await self.raise_if_lost(error)
             raise
@@ -297,11 +299,28 @@ class Front:
         given = {name: value for name, value in query.items() if value is not None}
         url = f"{self._gateway}{path}?{urlencode(given, errors='surrogateescape')}".rstrip("?")
         headers = {"Content-Type": content_type, "X-Access-Token": grant.token, "Omnia-Accept-Notice": "true"}
-        response = await http.send(self.client, method, url, headers, body, deadline)
+        response = await self._request(method, url, headers, body, deadline)
         if response.status == 410 and self.boot_id and "Omnia-Reason" not in response.headers:
             response.close()
             raise self._lost()
         return await checked(response, read_error)
+
+    async def _request(
+        self,
+        method: str,
+        url: str,
+        headers: dict[str, str],
+        body: bytes | AsyncIterator[bytes] | None,
+        deadline: float,
+    ) -> Response:
+        """Sends a request that assumes the known files."""
+        response = await http.send(self.client, method, url, {**headers, **self.files.headers}, body, deadline)
+        if current := response.headers.get(FILES_HEADER):
+            self.files.id = current
+            if self.fail_on_loss:
+                response.close()
+                raise self._lost()
+        return response
 
     def _lost(self) -> SandboxError:
         message = "the sandbox has restarted or got a new pod, so its processes"

@@ -12,6 +12,7 @@ from .. import _gateway
 from .._client import Client
 from .._errors import SandboxError, error_for, interrupted
 from . import http
+from .files import KnownFiles
 from .http import Response
 
 PROTOCOL_VERSION = "2026-07-28"
@@ -67,13 +68,16 @@ async def call(
     tool: str,
     arguments: Mapping[str, Any],
     deadline: float,
-    on_progress: OnProgress | None = None,
+    on_progress: OnProgress | None,
+    files: KnownFiles,
 ) -> dict[str, Any]:
     """Calls a tool with mustExist, so that a program never continues in a new, empty sandbox."""
     params = {"name": tool, "arguments": dict(arguments)}
     url = _gateway.must_exist(url)
-    result = await request(client, url, "tools/call", params, deadline, {"Mcp-Name": tool}, on_progress)
+    headers = {"Mcp-Name": tool, **files.headers}
+    result = await request(client, url, "tools/call", params, deadline, headers, on_progress)
     if result.get("isError"):
+        files.id = result.get("_meta", {}).get("sandbox.omnia/filesID", files.id)
         message = "\n".join(part["text"] for part in result.get("content") or [] if "text" in part)
         raise error_for(result.get("_meta", {}).get("sandbox.omnia/reason", "ToolError"), message)
     return result

@@ -20,7 +20,7 @@ type SandboxBuildSpecApplyConfiguration struct {
 	AgentRuntimeUID *types.UID `json:"agentRuntimeUID,omitempty"`
 	// names are the names of the template. Each gets a snapshot of its own.
 	Names []string `json:"names,omitempty"`
-	// keep keeps the template until it is deleted.
+	// keep keeps the template until it is deleted, even if it has no name.
 	Keep *bool `json:"keep,omitempty"`
 	// settings are the cpu, memory, disk, noNetwork and metadata of the build's sandbox.
 	Settings *SandboxSettingsApplyConfiguration `json:"settings,omitempty"`

@@ -94,6 +94,13 @@ type SandboxClaimStatusApplyConfiguration struct {
 	SyncError *string `json:"syncError,omitempty"`
 	// lastDisruption is the most recent loss of the sandbox's processes or files; unset if there was none.
 	LastDisruption *DisruptionApplyConfiguration `json:"lastDisruption,omitempty"`
+	// lastLoss is the most recent disruption in which this claim's sandbox lost files; unset if there was none. A
+	// suspension is not a loss. It is marked as reported once a call has been refused because of it. Its at is a
+	// microsecond earlier than that disruption's, so that a touch can report either.
+	LastLoss *DisruptionApplyConfiguration `json:"lastLoss,omitempty"`
+	// retainedUntil is set while the sandbox is suspended, or stopped because its suspension fails. The claim is deleted
+	// with its files at this time, unless it is resumed before.
+	RetainedUntil *v1.Time `json:"retainedUntil,omitempty"`
 	// conditions include Ready, Stalled, and copies of the Sandbox's EgressResolved and IsolationWeakened. A claim
 	// created by acquire can also have ProvenanceVerified and ConnectionsIgnored. A claim of a
 	// class with snapshots can have SuspensionFailed and ResumeFailed.
@@ -381,6 +388,22 @@ func (b *SandboxClaimStatusApplyConfiguration) WithSyncError(value string) *Sand
 // If called multiple times, the LastDisruption field is set to the value of the last call.
 func (b *SandboxClaimStatusApplyConfiguration) WithLastDisruption(value *DisruptionApplyConfiguration) *SandboxClaimStatusApplyConfiguration {
 	b.LastDisruption = value
+	return b
+}
+
+// WithLastLoss sets the LastLoss field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the LastLoss field is set to the value of the last call.
+func (b *SandboxClaimStatusApplyConfiguration) WithLastLoss(value *DisruptionApplyConfiguration) *SandboxClaimStatusApplyConfiguration {
+	b.LastLoss = value
+	return b
+}
+
+// WithRetainedUntil sets the RetainedUntil field in the declarative configuration to the given value
+// and returns the receiver, so that objects can be built by chaining "With" function invocations.
+// If called multiple times, the RetainedUntil field is set to the value of the last call.
+func (b *SandboxClaimStatusApplyConfiguration) WithRetainedUntil(value v1.Time) *SandboxClaimStatusApplyConfiguration {
+	b.RetainedUntil = &value
 	return b
 }
 

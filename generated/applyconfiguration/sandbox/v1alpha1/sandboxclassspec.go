@@ -37,9 +37,10 @@ type SandboxClassSpecApplyConfiguration struct {
 	// then connect to the tool server. It requires toolServer, and rules out filesystem.workspace.
 	Snapshots *bool `json:"snapshots,omitempty"`
 	// evaluations is for tasks that were written for Docker. A cpu, memory or disk that a request names is reserved in
-	// full, commands get none of the tool server's variables for convenience, tar skips the owners beyond the pod's
-	// user IDs, only the largest process is killed at the memory limit, and the providers for evaluation harnesses use
-	// Docker's defaults. It requires fullRoot.
+	// full, and the members of a group that name no cpu share the class's request. Commands get none of the tool server's
+	// variables for convenience, tar skips the owners beyond the pod's user IDs, only the largest process is killed at
+	// the memory limit, a full disk evicts the pod, and the providers for evaluation harnesses use Docker's defaults. It
+	// requires fullRoot.
 	Evaluations *bool `json:"evaluations,omitempty"`
 	// transparentNetwork lets programs reach the allowed hosts without proxy variables: the tool server is their name
 	// server, on port 53 of 127.0.0.11. With fullRoot, the system's certificate store trusts the egress proxy. It

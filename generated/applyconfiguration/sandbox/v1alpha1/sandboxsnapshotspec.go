@@ -31,9 +31,10 @@ type SandboxSnapshotSpecApplyConfiguration struct {
 	FullRoot *bool `json:"fullRoot,omitempty"`
 	// user is the name or ID of the user of the origin's class. Only a class with the same user can restore the snapshot.
 	User *string `json:"user,omitempty"`
-	// keep keeps the snapshot until it is deleted.
+	// keep keeps the snapshot until it is deleted. That is the default if it has a name.
 	Keep *bool `json:"keep,omitempty"`
-	// ttlSeconds is how long the snapshot stays after it was last used. Defaults to the server's --snapshot-ttl.
+	// ttlSeconds is how long the snapshot stays after it was last used. Without a name, it defaults to the server's
+	// --snapshot-ttl.
 	TTLSeconds *int32 `json:"ttlSeconds,omitempty"`
 	// suspension is true if the snapshot was taken to suspend its origin. It then belongs to that claim alone, has no
 	// agentRuntimeUID, and is deleted when the claim ends or has been suspended again.

@@ -17,8 +17,8 @@ import (
 type SuspensionApplyConfiguration struct {
 	// at is when the suspension was decided.
 	At *v1.MicroTime `json:"at,omitempty"`
-	// due is true if the sandbox was idle or had reached its endAt. The claim then ends if no attempt succeeds. If a
-	// caller has requested the suspension, the sandbox continues instead.
+	// due is true if the sandbox was idle or had reached its endAt. If an attempt fails, the sandbox then stays
+	// stopped. If a caller has requested the suspension, the sandbox continues instead.
 	Due *bool `json:"due,omitempty"`
 	// failures is how many attempts have failed.
 	Failures *int32 `json:"failures,omitempty"`

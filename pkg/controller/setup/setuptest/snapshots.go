@@ -91,7 +91,7 @@ func (w *World) InstallStore() *Store {
 		Spec:       corev1.ServiceSpec{ClusterIP: address.IP.String(), Ports: []corev1.ServicePort{{Port: int32(address.Port)}}},
 	})
 	w.Snapshots.SnapshotLimits = lifecycle.SnapshotLimits{
-		MaxBytes: 500, NamespaceBytes: 1000, Timeout: time.Hour, TTL: 100 * time.Hour, SuspensionRetryTime: time.Hour,
+		MaxBytes: 500, NamespaceBytes: 1250, Timeout: time.Hour, TTL: 100 * time.Hour,
 	}
 	w.Snapshots.TokenFile = filepath.Join(w.TempDir(), "token")
 	require.NoError(w, os.WriteFile(w.Snapshots.TokenFile, []byte("token"), 0o600))

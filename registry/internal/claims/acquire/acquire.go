@@ -297,7 +297,7 @@ func stillPending(status sandbox.SandboxAcquireStatus, reason, message string) s
 func answer(claim *sandbox.SandboxClaim, created bool) sandbox.SandboxAcquireStatus {
 	status := sandbox.SandboxAcquireStatus{
 		ClaimName: claim.Name, ClaimUID: claim.UID, Phase: claim.Status.Phase, Created: created, WokenAt: claim.Status.WokenAt,
-		LastDisruption: claim.Status.LastDisruption,
+		LastDisruption: claim.Status.LastDisruption, LastLoss: claim.Status.LastLoss,
 	}
 	versioned := claims.Versioned(claim)
 	if mount := sandbox.SandboxMount(versioned.Spec.Mounted()); claims.NotScratch(mount) {

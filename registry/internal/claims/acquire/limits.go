@@ -147,6 +147,11 @@ func (a *acquisition) createOnce(ctx context.Context, fresh *sandbox.SandboxClai
 	if with.want != nil {
 		class = &with.want.Class
 	}
+	if fresh.Spec.SuspendAtEnd || class != nil && class.SuspendIdle {
+		if err := a.waiters.Backlog.AdmitSuspension(fresh.Namespace, a.req.key.runtime); err != nil {
+			return nil, err
+		}
+	}
 	from.Warnings = []*metav1.Condition{connections.Ignored(class, a.terms.owner, a.req.sandbox)}
 	if ending, known := a.waiters.Endings.Before(fresh); known {
 		from.Disruption = ending.Disruption(claims.Versioned(fresh), class, a.terms.owner.IdleTimeout())

@@ -1,11 +1,11 @@
 """With fail_on_loss, a lost container is an error, and never an exit code or an empty sandbox."""
 
 import subprocess
-import time
 import unittest
 from typing import Callable
 
-from omnia_sandboxes import Interrupted, Lost, NotReady, Sandbox
+from losses import when_reachable
+from omnia_sandboxes import Interrupted, Lost, Sandbox
 from support import APP, NAMESPACE, RUNTIME, kubectl, output_of
 
 
@@ -19,24 +19,14 @@ class LossesTest(unittest.TestCase):
         with self.assertRaises((Lost, Interrupted)):
             self.sandbox.commands.run("echo begun; sleep 600", timeout=600, on_stdout=lambda _: lose())
         with self.assertRaises(Lost):
-            self.when_reachable(lambda: self.sandbox.commands.run("true"))
+            when_reachable(lambda: self.sandbox.commands.run("true"))
         with self.assertRaises(Lost):
             self.sandbox.files.write("/after", "")
 
         # A caller without the option goes on, in a new container of the same image.
         unaware = Sandbox.connect(RUNTIME, self.sandbox.session)
-        found = self.when_reachable(lambda: output_of(unaware, "echo $APP_MODE $(ls / | grep -E 'before|after')"))
+        found = when_reachable(lambda: output_of(unaware, "echo $APP_MODE $(ls / | grep -E 'before|after')"))
         self.assertEqual(found, "test")
-
-    def when_reachable(self, call: Callable[[], object]) -> object:
-        deadline = time.monotonic() + 180
-        while True:
-            try:
-                return call()
-            except (Interrupted, NotReady):
-                if time.monotonic() > deadline:
-                    raise
-                time.sleep(0.1)
 
     def test_a_deleted_pod(self) -> None:
         self.assert_lost(lambda: kubectl("delete", "pod", self.pod, "--wait=false"))

@@ -82,7 +82,7 @@ class SuspensionsTest(unittest.TestCase):
         sandbox.end_after(5)
         await_suspension(sandbox)
 
-        result = sandbox.commands.run("ls /before")
+        result = after_loss(sandbox, "ls /before")
         self.assertNotEqual(result.exit_code, 0)
         self.assertRegex(result.notice, "^The sandbox was restarted .* The sandbox was suspended.")
         self.assertNotIn("kept", result.notice)

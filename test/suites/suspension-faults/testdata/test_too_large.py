@@ -1,15 +1,16 @@
 """A sandbox is too large to be suspended. The server's --snapshot-max-size is 64Mi."""
 
 import unittest
+from datetime import UTC, datetime
 
-from omnia_sandboxes import Sandbox, SandboxError, SnapshotFailed
+from omnia_sandboxes import NotReady, Sandbox, SandboxError, SnapshotFailed
 from support import RUNTIME, await_suspension, claim_of, kubectl, output_of
 
 REFUSAL = r"runs no more commands. Download .* it ends at 20.*\(TooLarge\)"
 
 
 class TooLargeTest(unittest.TestCase):
-    def test_it_goes_on_after_a_request_and_ends_after_its_deadline(self) -> None:
+    def test_it_goes_on_after_a_request_and_keeps_its_pod_once_it_is_due(self) -> None:
         sandbox = Sandbox.create(RUNTIME, suspend_at_end=True)
         claim = claim_of(sandbox)
         output_of(sandbox, "head -c 70m /dev/urandom >/large; mkdir /out; echo wanted >/out/result")
@@ -36,7 +37,14 @@ class TooLargeTest(unittest.TestCase):
         self.assertEqual(sandbox.call("read_file", {"path": "/out/result"})["structuredContent"]["content"], "wanted\n")
         self.assertEqual(Sandbox.connect(RUNTIME, sandbox.session).files.read("/out/result"), "wanted\n")
 
-        kubectl("wait", claim, "--for=delete", "--timeout=3m")
+        left = sandbox.get_info().retained_until - datetime.now(UTC)
+        self.assertEqual(left.days, 29)
+        limit = ("patch", "agentruntime", RUNTIME, "--type=merge", "--patch")
+        kubectl(*limit, "spec: {sandbox: {maxConcurrent: 1}}")
+        with self.assertRaisesRegex(NotReady, f"suspension fails: {claim.split('/')[1]}"):
+            Sandbox.create(RUNTIME, timeout=5)
+        kubectl(*limit, "spec: {sandbox: {maxConcurrent: 10}}")
+        sandbox.kill(now=True)
 
     def test_a_retry_succeeds_once_the_large_file_is_removed(self) -> None:
         sandbox = Sandbox.create(RUNTIME, suspend_at_end=True)
@@ -46,6 +54,7 @@ class TooLargeTest(unittest.TestCase):
         kubectl("wait", claim_of(sandbox), "--for=jsonpath={.status.suspension.deadline}", "--timeout=2m")
 
         sandbox.files.remove("/large")
+        sandbox.suspend()
         await_suspension(sandbox)
         result = sandbox.commands.run("cat /result")
         self.assertEqual(result.stdout, "wanted\n")

@@ -2,9 +2,14 @@
 
 import subprocess
 import time
+from collections.abc import Callable
+from contextlib import suppress
+from typing import TypeVar
 
-from omnia_sandboxes import CommandResult, Interrupted, NotReady, Sandbox
+from omnia_sandboxes import CommandResult, Interrupted, Lost, NotReady, Sandbox
 from support import NAMESPACE, kubectl, pod_of
+
+T = TypeVar("T")
 
 
 def restart_container(sandbox: Sandbox) -> None:
@@ -20,13 +25,20 @@ def delete_pod(sandbox: Sandbox) -> None:
     kubectl("delete", "pod", pod_of(sandbox))
 
 
-def after_loss(sandbox: Sandbox, command: str) -> CommandResult:
-    """Returns the result of the first command that the sandbox runs."""
+def when_reachable(call: Callable[..., T], *arguments: object) -> T:
+    """Repeats a call until the gateway has found the sandbox's new container."""
     deadline = time.monotonic() + 180
     while True:
         try:
-            return sandbox.commands.run(command)
+            return call(*arguments)
         except (Interrupted, NotReady):
             if time.monotonic() > deadline:
                 raise
             time.sleep(0.1)
+
+
+def after_loss(sandbox: Sandbox, command: str) -> CommandResult:
+    """Returns the result of the first command that the sandbox runs."""
+    with suppress(Lost):
+        return when_reachable(sandbox.commands.run, command)
+    return when_reachable(sandbox.commands.run, command)

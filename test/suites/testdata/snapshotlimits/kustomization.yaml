@@ -7,5 +7,4 @@ patches:
   - target: {kind: StatefulSet, name: sandbox-apiserver}
     patch: |
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: --snapshot-max-size=64Mi}
-      - {op: add, path: /spec/template/spec/containers/0/args/-, value: --snapshot-namespace-size=128Mi}
-      - {op: add, path: /spec/template/spec/containers/0/args/-, value: --suspension-retry-time=90s}
+      - {op: add, path: /spec/template/spec/containers/0/args/-, value: --snapshot-namespace-size=160Mi}

@@ -33,6 +33,8 @@ type podAccess struct {
 	genericiooptions.IOStreams
 	cluster *cluster.Client
 	kubectl kubectl.Runner
+	// assumesFiles is true for a command that would silently succeed after a loss of files.
+	assumesFiles bool
 }
 
 func newPodAccess(f *cli.Factory) podAccess {
@@ -65,12 +67,36 @@ func (a *podAccess) usePod(ctx context.Context, name, subresource string, use fu
 		return err
 	}
 	defer a.keepInUse(ctx, claim)()
+	if err := a.reportLoss(ctx, claim); err != nil {
+		return err
+	}
 	if subresource == "exec" {
 		if s, err = a.awaitToolServer(ctx, claim); err != nil {
 			return err
 		}
 	}
 	return use(s)
+}
+
+// reportLoss warns of files that were lost without any caller being refused for it. With assumesFiles, this command is
+// refused instead. Otherwise the refusal is left for a program that uses the sandbox.
+func (a *podAccess) reportLoss(ctx context.Context, claim *v1alpha1.SandboxClaim) error {
+	loss := claim.Status.LastLoss
+	if !loss.Unreported() {
+		return nil
+	}
+	if a.assumesFiles {
+		report := &v1alpha1.SandboxTouch{Spec: v1alpha1.SandboxTouchSpec{UID: claim.UID, ReportedDisruption: &loss.At}}
+		_, err := a.cluster.Actions.SandboxClaims(a.cluster.Namespace).Touch(ctx, claim.Name, report, metav1.CreateOptions{})
+		if err == nil { // otherwise the command could never run
+			return fmt.Errorf("nothing was copied, because the sandbox has lost files. To copy anyway, run this again. %s",
+				terminal.Escape(loss.Notice()))
+		}
+	} else if !claim.Status.LastDisruption.Unreported() { // an agent has had the notice
+		return nil
+	}
+	fmt.Fprintln(a.ErrOut, "Warning:", terminal.Escape(loss.Notice()))
+	return nil
 }
 
 // keepInUse keeps a claim from expiring until stop is called.

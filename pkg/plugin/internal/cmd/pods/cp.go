@@ -29,6 +29,7 @@ type cpOptions struct {
 // NewCpCommand returns the cp command.
 func NewCpCommand(f *cli.Factory) *cobra.Command {
 	o := &cpOptions{podAccess: newPodAccess(f), copier: tarcopy.Copier{Warnings: f.Streams.ErrOut}}
+	o.assumesFiles = true
 	cmd := &cobra.Command{
 		Use:     "cp FROM TO",
 		Short:   "Copy files and folders to or from a sandbox, whose image must have tar",

@@ -77,7 +77,7 @@ func (o *buildOptions) spec(cmd *cobra.Command, name, folder string) (v1alpha1.B
 	args, argsErr := settings.ParseVariables("--build-arg", o.args)
 	text, fileErr := readDockerfile(folder, o.file)
 	return v1alpha1.BuildStartSpec{
-		Names: []string{name}, Keep: true, Settings: ptr.Deref(chosen, v1alpha1.SandboxSettings{}),
+		Names: []string{name}, Settings: ptr.Deref(chosen, v1alpha1.SandboxSettings{}),
 		Recipe:     &v1alpha1.BuildRecipe{Sandbox: o.sandbox, SkipCache: o.noCache},
 		Dockerfile: &v1alpha1.Dockerfile{Text: text, Args: args, NoStart: o.noStart, Target: o.target},
 	}, cmp.Or(settingsErr, argsErr, fileErr)

@@ -63,6 +63,9 @@ func (o *forkOptions) run(cmd *cobra.Command, args []string) error {
 	for _, fork := range forks {
 		fmt.Fprintln(o.Out, fork.Name)
 	}
+	if omitted := forks[0].Omitted; omitted != "" {
+		fmt.Fprintln(o.ErrOut, "Warning:", terminal.Escape(omitted))
+	}
 	fmt.Fprintf(o.ErrOut, "A fork stays until it is released or idle. To use one:\n  kubectl sandbox shell %s -n %s\n",
 		forks[0].Name, o.cluster.Namespace)
 	return nil

@@ -35,13 +35,13 @@ func NewSnapshotCommand(f *cli.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "snapshot CLAIM|SESSION [NAME]",
 		Short: "Take a snapshot of a sandbox's files, and print its ID",
-		Example: "  kubectl sandbox snapshot chat-42 with-postgres --keep\n" +
+		Example: "  kubectl sandbox snapshot chat-42 with-postgres\n" +
 			"  kubectl sandbox run --snapshot with-postgres",
 		Args:              cli.Arguments(1, 2),
 		ValidArgsFunction: f.Complete(lookup.ClaimNames),
 		RunE:              f.Connected(&o.cluster, o.run),
 	}
-	cmd.Flags().BoolVar(&o.spec.Keep, "keep", false, "Keep the snapshot until it is deleted. "+
+	cmd.Flags().BoolVar(&o.spec.Keep, "keep", false, "Keep a snapshot without a name until it is deleted. "+
 		"Otherwise it expires when it has not been used for the server's --snapshot-ttl")
 	cli.TimeoutFlag(cmd, &o.timeout)
 	return cmd

@@ -7,7 +7,7 @@ import subprocess
 import sys
 import time
 
-from omnia_sandboxes import Interrupted, NotReady, Sandbox, SandboxError
+from omnia_sandboxes import Interrupted, Lost, NotReady, Sandbox, SandboxError
 
 secret = sys.argv[1]
 
@@ -26,7 +26,7 @@ def values_until_lost():
             value, state = sandbox.commands.run(
                 'echo "[$API_KEY]" $(test -e /tmp/old && echo old || echo new)'
             ).stdout.split()
-        except (Interrupted, NotReady):
+        except (Interrupted, Lost, NotReady):
             continue
         seen.add(value == f"[{secret}]")
         if state == "new":
