@@ -88,32 +88,62 @@ func (w *world) commandsAtOnce(name string, args []string) {
 
 func TestToolServer_ServesNothing_UntilThePolicyHolds(t *testing.T) {
 	t.Parallel()
-	for when, starts := range map[string]func(s *sandbox, class string) (claim string){
-		"in a new pod":    func(s *sandbox, class string) string { return s.waits(class, "new") },
-		"after a restart": func(s *sandbox, _ string) string { return s.restarted() },
+	for when, starts := range map[string]func(s *sandbox, class string) (claim string, shut func()){
+		"in a new pod": (*sandbox).startsAnotherOpened,
+		"after a restart": func(s *sandbox, _ string) (string, func()) {
+			_, shut := s.open()
+			return s.restarted(), shut
+		},
 	} {
 		t.Run(when, func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t, map[string]change{"tools": withToolServer})
-			first := w.fastSandbox("tools")
-			_, shut := w.open()
-			w.servesNothing(when, starts(first, "tools"), fromNode, shut)
+			claim, shut := starts(w.fastSandbox("tools"), "tools")
+			w.servesNothing(when, claim, fromNode, shut)
 		})
 		t.Run(when+", with gatewayOnly", func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t, map[string]change{gatewayOnly: asGatewayOnly})
-			first := w.fastSandbox(gatewayOnly)
-			_, shut := w.open()
-			w.servesNothing(when+", with gatewayOnly", starts(first, gatewayOnly), fromNode, shut)
+			claim, shut := starts(w.fastSandbox(gatewayOnly), gatewayOnly)
+			w.servesNothing(when+", with gatewayOnly", claim, fromNode, shut)
 		})
 		t.Run(when+", as full root", func(t *testing.T) {
 			t.Parallel()
 			w := newFullRootWorld(t, nil)
-			first, agent := w.fastSandbox(fullRoot), w.fromAgent()
-			_, shut := w.open()
-			w.servesNothing(when+", as full root", starts(first, fullRoot), agent, shut)
+			agent := w.fromAgent()
+			claim, shut := starts(w.fastSandbox(fullRoot), fullRoot)
+			w.servesNothing(when+", as full root", claim, agent, shut)
 		})
 	}
+}
+
+// startsAnotherOpened opens the namespace between the creation of a new claim's pod and its start. The controller would
+// not create the pod any later, so the pod waits for a label of the node meanwhile.
+func (s *sandbox) startsAnotherOpened(class string) (claim string, shut func()) {
+	kubectl := func(args ...string) {
+		said, err := s.Kubectl(s.t.Context(), args...)
+		require.NoError(s.t, err, said)
+	}
+	label := "test.example.com/" + s.namespace
+	kubectl("patch", "clustersandboxclass", class+"-"+s.namespace, "--type=merge",
+		"--patch=spec: {nodeSelector: {"+label+": open}}")
+	for turn := 0; claim == ""; turn++ { // the server may not have seen the change yet
+		name := s.waits(class, fmt.Sprint("new-", turn))
+		pod := framework.Eventually(s.t, framework.PodTimeout, "its pod exists", func(ctx context.Context) ([]corev1.Pod, error) {
+			found, err := s.Sandbox.SandboxV1alpha1().SandboxClaims(s.namespace).Get(ctx, name, metav1.GetOptions{})
+			if err != nil {
+				return nil, err
+			}
+			return s.PodsOf(ctx, s.namespace, found.UID)
+		}, func(pods []corev1.Pod) bool { return len(pods) > 0 })[0]
+		if pod.Spec.NodeSelector[label] != "" {
+			claim = name
+		}
+	}
+	_, shut = s.open()
+	s.until(true, s.source(), []target{tcp("", shared.outside.Address)})
+	kubectl("label", "node", s.pod.Spec.NodeName, label+"=open")
+	return claim, shut
 }
 
 func withToolsAndConnection(s *v1alpha1.SandboxClassSpec) {
@@ -121,7 +151,7 @@ func withToolsAndConnection(s *v1alpha1.SandboxClassSpec) {
 	framework.Requires("tracker")(s)
 }
 
-// The controller creates no pod with Connections while another policy opens it, so only a restart can meet one.
+// The controller creates no pod while another policy opens it, so it is a restart that meets one.
 func TestToolServer_WithConnections_ServesNothingAfterARestart_UntilThePolicyHolds(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, map[string]change{"tools": withToolsAndConnection})
