@@ -1,6 +1,7 @@
 package sandboxclaim
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -85,9 +86,8 @@ func TestOverdueSandbox_CanBeAcquired_ButGetsNoNewLifetime(t *testing.T) {
 	assert.NotNil(t, w.get(shellClaim).Status.Suspension.Deadline)
 }
 
-func TestSuspension_OneTooMany_IsRefused_AndSoIsASandboxThatWouldBeSuspended(t *testing.T) {
-	w := withSnapshotOrigin(t, sandbox.SandboxSettings{})
-	w.set(shellClaim, func(s *sandbox.SandboxClaimStatus) { s.BoundAt = &metav1.MicroTime{Time: began} })
+// reachSuspensionLimit gives the runtime as many suspended claims as it may have, and returns the last one.
+func reachSuspensionLimit(w *world) *sandbox.SandboxClaim {
 	other := w.get(shellClaim).DeepCopy()
 	other.Status.Phase = sandbox.PhasePending
 	other.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonSuspended}}
@@ -95,7 +95,38 @@ func TestSuspension_OneTooMany_IsRefused_AndSoIsASandboxThatWouldBeSuspended(t *
 		other.Name = fmt.Sprint(i)
 		w.writes.Waiters.Backlog.Set(other, true)
 	}
-	tooMany := refused{403, "MaxSuspended", "release those"}
+	return other
+}
+
+var tooMany = refused{403, "MaxSuspended", "release those"}
+
+func TestSuspension_OneTooMany_KeepsAFailedClaimWhoseReplacementWouldBeRefused(t *testing.T) {
+	for name, idle := range map[string]bool{"suspendIdle": true, "suspendAtEnd": false} {
+		t.Run(name, func(t *testing.T) {
+			w := withSnapshotOrigin(t, sandbox.SandboxSettings{SuspendAtEnd: !idle})
+			classes := w.config.Classes
+			w.config.Classes = func(ctx context.Context, namespace string, ref v1alpha1.ClassReference,
+				version string) (*v1alpha1.SandboxClassSpec, []txn.Condition, error) {
+				class, unchanged, err := classes(ctx, namespace, ref, version)
+				class.SuspendIdle = idle
+				return class, unchanged, err
+			}
+			w.reconfigure()
+			w.becomes(shellClaim, sandbox.PhaseFailed, v1alpha1.ReasonUnschedulable, "")
+			failed := w.get(shellClaim)
+			reachSuspensionLimit(w)
+
+			_, err := w.acquire(w.agent(), anyClaim, acquireOf("s", failed.Spec.Handle, 0))
+			tooMany.require(t, err)
+			assert.Equal(t, failed.UID, w.get(shellClaim).UID)
+		})
+	}
+}
+
+func TestSuspension_OneTooMany_IsRefused_AndSoIsASandboxThatWouldBeSuspended(t *testing.T) {
+	w := withSnapshotOrigin(t, sandbox.SandboxSettings{})
+	w.set(shellClaim, func(s *sandbox.SandboxClaimStatus) { s.BoundAt = &metav1.MicroTime{Time: began} })
+	other := reachSuspensionLimit(w)
 
 	_, err := touchesWith(w, sandbox.SandboxTouchSpec{Suspend: true})
 	tooMany.require(t, err)

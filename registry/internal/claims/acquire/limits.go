@@ -108,7 +108,13 @@ func (a *acquisition) check(ctx context.Context, fresh *sandbox.SandboxClaim, ve
 		return read, err
 	}
 	read.sameSpec = append(read.sameSpec, sameSnapshot...)
-	return read, a.applySettings(fresh, read.want)
+	if err := a.applySettings(fresh, read.want); err != nil {
+		return read, err
+	}
+	if fresh.Spec.SuspendAtEnd || read.want != nil && read.want.Class.SuspendIdle {
+		return read, a.waiters.Backlog.AdmitSuspension(fresh.Namespace, a.req.key.runtime)
+	}
+	return read, nil
 }
 
 // prepare refuses a new claim or gives its transaction. A claim with a mount is written with its WorkspaceDirectory, so the
@@ -146,11 +152,6 @@ func (a *acquisition) createOnce(ctx context.Context, fresh *sandbox.SandboxClai
 	var class *v1alpha1.SandboxClassSpec
 	if with.want != nil {
 		class = &with.want.Class
-	}
-	if fresh.Spec.SuspendAtEnd || class != nil && class.SuspendIdle {
-		if err := a.waiters.Backlog.AdmitSuspension(fresh.Namespace, a.req.key.runtime); err != nil {
-			return nil, err
-		}
 	}
 	from.Warnings = []*metav1.Condition{connections.Ignored(class, a.terms.owner, a.req.sandbox)}
 	if ending, known := a.waiters.Endings.Before(fresh); known {

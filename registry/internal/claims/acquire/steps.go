@@ -172,11 +172,6 @@ func (a *acquisition) replace(ctx context.Context, claim *sandbox.SandboxClaim) 
 	if err := a.waiters.Backlog.Admit(claim.Namespace, a.req.key.runtime, a.terms.owner); err != nil {
 		return err
 	}
-	if claim.Spec.SuspendAtEnd {
-		if err := a.waiters.Backlog.AdmitSuspension(claim.Namespace, a.req.key.runtime); err != nil {
-			return err
-		}
-	}
 	err := a.claims.Delete(ctx, claim, accounting.Because(accounting.Replaced, "it had failed, and was acquired again"))
 	if err != nil && !apierrors.IsNotFound(err) { // if it is gone, another call replaces it too
 		return err
