@@ -146,8 +146,13 @@ func (f TemplateFacts) planName(name string, current []*v1alpha1.SandboxSnapshot
 		return name != "" && s.Spec.Name == name && s.Spec.RequestedAt.After(f.Build.Status.StartedAt.Time)
 	})
 	serves := func(s *v1alpha1.SandboxSnapshot) bool {
-		return f.isEqual(s) && s.Spec.Name == name && (s.IsKept() || name == "" && !f.Build.Spec.Keep) &&
-			(!s.Template().Evictable || f.Build.Spec.Evictable)
+		if !f.isEqual(s) {
+			return false
+		}
+		mustBeKept := name != "" || f.Build.Spec.Keep
+		expiresTooSoon := mustBeKept && !s.IsKept()
+		evictedTooSoon := s.Template().Evictable && !f.Build.Spec.Evictable
+		return s.Spec.Name == name && !expiresTooSoon && !evictedTooSoon
 	}
 	existing := find(current, serves)
 	coming := find(f.Snapshots, func(s *v1alpha1.SandboxSnapshot) bool { return !s.Status.Phase.Ended() && serves(s) })

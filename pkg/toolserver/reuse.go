@@ -93,7 +93,7 @@ func (o Options) clean(ctx context.Context, pod cleaning.Pod, order poduse.Order
 
 // checkLayer runs when a reusable container stops, because the next container cannot see its layer.
 func checkLayer() error {
-	if used := diskuse.OfLayer("/", poduse.MaxLayer); used != nil && *used > poduse.MaxLayer {
+	if layer, _ := diskuse.OfLayer("/", poduse.MaxLayer); layer.Used > poduse.MaxLayer {
 		return poduse.ErrLargeLayer
 	}
 	return nil

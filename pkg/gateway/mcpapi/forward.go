@@ -70,7 +70,7 @@ func (c *call) callTool(ctx context.Context, asked *mcp.CallToolRequest) (mcp.Re
 		if refused.Reason == core.ReasonLost {
 			result.Meta[metaFilesID] = refused.FilesID
 			result.ResultType = resultComplete
-			return result, nil
+			return result, nil // its text already describes the loss
 		}
 	case err != nil:
 		return nil, err

@@ -18,7 +18,7 @@ const (
 	// MetaNotice is the key in the _meta of a result whose text says which files or processes are gone.
 	MetaNotice = ownMeta + "notice"
 	// metaFilesID is the key of core.FilesHeader's value, in the _meta of a refusal with the reason Lost.
-	metaFilesID = "sandbox.omnia/filesID"
+	metaFilesID = ownMeta + "filesID"
 	// MetaDisruption is the key of the claim's lastDisruption, in the _meta of such a result and of every list of tools.
 	MetaDisruption = ownMeta + "disruption"
 )

@@ -54,7 +54,9 @@ func (w *Watch) Guard(ctx context.Context) {
 // mostly with the kernel's own memory, which cgroup v1 does not show.
 func (w *Watch) used() int64 {
 	used := w.cgroup.Unreclaimable()
-	if tasks := w.cgroup.Tasks(); used == 0 || tasks > 0 && tasks <= fewProcesses {
+	tasks := w.cgroup.Tasks()
+	knownToBeFew := tasks > 0 && tasks <= fewProcesses
+	if used == 0 || knownToBeFew {
 		return used
 	}
 	if time.Since(w.countedAt) >= countInterval {

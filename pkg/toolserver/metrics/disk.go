@@ -77,9 +77,9 @@ func (d *Disk) measure() {
 	var use diskUse
 	switch {
 	case d.Limit > 0 && d.Path == "/":
-		use.used = diskuse.OfLayer(d.Path, math.MaxInt64)
+		use = useOfFiles(diskuse.OfLayer(d.Path, math.MaxInt64))
 	case d.Limit > 0:
-		use.used = diskuse.OfFolder(d.Path)
+		use = useOfFiles(diskuse.OfFolder(d.Path))
 	default:
 		use = useOfFileSystem(d.Path)
 	}
@@ -90,6 +90,13 @@ func (d *Disk) measure() {
 	d.took = min(d.measuredAt.Sub(began), maxAge) // a volume may have hung for hours
 	close(d.running)
 	d.running = nil
+}
+
+func useOfFiles(survey diskuse.Survey, found bool) diskUse {
+	if !found {
+		return diskUse{}
+	}
+	return diskUse{used: &survey.Used}
 }
 
 func useOfFileSystem(path string) diskUse {

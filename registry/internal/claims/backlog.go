@@ -29,20 +29,25 @@ func (r *byRuntime) set(claim *sandbox.SandboxClaim, belongs bool) {
 		*r = byRuntime{}
 	}
 	runtime := types.NamespacedName{Namespace: claim.Namespace, Name: callers.RuntimeOf(claim)}
-	switch names := (*r)[runtime]; {
+	names := (*r)[runtime]
+	switch {
 	case belongs && names == nil:
 		(*r)[runtime] = sets.New(claim.Name)
 	case belongs:
 		names.Insert(claim.Name)
-	case names.Delete(claim.Name).Len() == 0:
-		delete(*r, runtime)
+	default:
+		names.Delete(claim.Name)
+		if names.Len() == 0 {
+			delete(*r, runtime)
+		}
 	}
 }
 
 func (b *Backlog) reset() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.waiting, b.suspended = nil, nil
+	clear(b.waiting)
+	clear(b.suspended)
 }
 
 // Set records the state of a claim.

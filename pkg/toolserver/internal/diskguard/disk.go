@@ -3,6 +3,7 @@ package diskguard
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -60,9 +61,9 @@ func (d disk) measure() usage {
 	var all diskuse.Survey
 	for i, a := range use {
 		if a.Folder == disklimit.Whole {
-			use[i].Survey = diskuse.SurveyLayer(a.Folder)
+			use[i].Survey, _ = diskuse.OfLayer(a.Folder, math.MaxInt64)
 		} else {
-			use[i].Survey = diskuse.SurveyFolder(a.Folder, d.volumesBelow(a.Folder))
+			use[i].Survey, _ = diskuse.OfFolder(a.Folder, d.volumesBelow(a.Folder)...)
 		}
 		all.Used += use[i].Used
 		all.Large = append(all.Large, use[i].Large...)

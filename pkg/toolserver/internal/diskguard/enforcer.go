@@ -79,9 +79,13 @@ func (e *enforcer) kill(writer process.Writer) {
 // cut takes back what large files have gained since the disk was safe, as a full file system would have refused it. An
 // eviction would erase all files, and a single call such as fallocate can pass the kubelet's limit.
 func (e *enforcer) cut(a area) (freed bool) {
-	byGrowth := func(x, y diskuse.File) int { return cmp.Compare(e.growth(y), e.growth(x)) }
+	growths := map[diskuse.File]int64{}
+	for _, file := range a.Large {
+		growths[file] = e.growth(file)
+	}
+	byGrowth := func(x, y diskuse.File) int { return cmp.Compare(growths[y], growths[x]) }
 	for _, file := range slices.SortedFunc(slices.Values(a.Large), byGrowth) {
-		growth := e.growth(file)
+		growth := growths[file]
 		if !a.risksEviction() || growth < diskuse.LargeBytes {
 			break
 		}

@@ -15,28 +15,24 @@ import (
 // blockSize is the unit of Stat_t.Blocks.
 const blockSize = 512
 
-// OfFolder returns the bytes in a folder, or nil if it cannot be found.
-func OfFolder(path string) *int64 { return measure(path, time.Time{}, math.MaxInt64) }
+// OfFolder surveys a folder without some of the folders below it, and reports whether it exists.
+func OfFolder(path string, without ...string) (_ Survey, found bool) {
+	w := walk{enough: math.MaxInt64, without: without}
+	return w.run(path)
+}
 
-// OfLayer returns the bytes in the upper layer of a container's root, or nil unless that is an overlay. It stops
+// OfLayer surveys the upper layer of a container's root, and reports whether that root is an overlay. It stops
 // counting once it has found more than enough.
 //
 // A write copies all folders above its file to that layer, so a folder that has not changed since the layer was
 // created has only the image's files, and is not read.
-func OfLayer(path string, enough int64) *int64 {
+func OfLayer(path string, enough int64) (_ Survey, found bool) {
 	created, isOverlay := overlayCreated(path)
 	if !isOverlay {
-		return nil
+		return Survey{}, false
 	}
-	return measure(path, created, enough)
-}
-
-func measure(path string, since time.Time, enough int64) *int64 {
-	w := walk{since: since, enough: enough}
-	if !w.run(path) {
-		return nil
-	}
-	return new(w.Used)
+	w := walk{since: created, enough: enough}
+	return w.run(path)
 }
 
 // walk adds up what is on the device of root, and has changed since a time.
@@ -48,13 +44,12 @@ type walk struct {
 	without []string
 }
 
-// run reports whether the folder exists.
-func (w *walk) run(path string) bool {
+func (w *walk) run(path string) (_ Survey, found bool) {
 	if unix.Stat(path, &w.root) != nil {
-		return false
+		return Survey{}, false
 	}
 	w.addContent(path)
-	return true
+	return w.Survey, true
 }
 
 // addContent adds the space that a folder's content takes. It leaves out what it cannot read. Unlike

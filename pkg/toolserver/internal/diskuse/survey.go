@@ -2,7 +2,6 @@ package diskuse
 
 import (
 	"errors"
-	"math"
 	"os"
 	"syscall"
 	"time"
@@ -24,24 +23,6 @@ type File struct {
 	Path  string
 	Inode uint64
 	Bytes int64
-}
-
-// SurveyFolder surveys a folder without some of the folders below it.
-func SurveyFolder(path string, without []string) Survey {
-	w := walk{enough: math.MaxInt64, without: without}
-	w.run(path)
-	return w.Survey
-}
-
-// SurveyLayer surveys what OfLayer counts. It is empty unless the container's root is an overlay.
-func SurveyLayer(path string) Survey {
-	created, isOverlay := overlayCreated(path)
-	if !isOverlay {
-		return Survey{}
-	}
-	w := walk{since: created, enough: math.MaxInt64}
-	w.run(path)
-	return w.Survey
 }
 
 // CreatedSince reports whether the file is known to have been created at this time or later.
