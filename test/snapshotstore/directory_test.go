@@ -48,17 +48,22 @@ func TestDirectory_Full_StillStartsRestoresAndDeletes(t *testing.T) {
 			storage := smallVolume(t, options)
 			content := storetest.Random(1 << 20)
 			first := storetest.Start(t, storage.Configure)
-			first.MustTake(t, storetest.Key, content)
+			suspension := func(key snapshotapi.Key) snapshotapi.Take { // nothing else may fill the volume
+				order := storetest.TakeOrder(key, storetest.NewPod(t, storetest.Sends(content)))
+				order.Suspension = 1
+				return order
+			}
+			require.NoError(t, first.TryTake(t, suspension(storetest.Key)))
 			first.Stop()
 
 			store := storetest.Start(t, storage.Configure)
-			err := store.TryTake(t, storetest.TakeOrder(storetest.OtherKey, storetest.NewPod(t, storetest.Sends(content))))
+			err := store.TryTake(t, suspension(storetest.OtherKey))
 			storetest.AssertCause(t, snapshotapi.Full, err)
 			assert.NotContains(t, fmt.Sprint(err), string(storage))
 			assert.Equal(t, []string{storetest.Name(storetest.Key)}, storage.Contents(t))
 			store.MustRestore(t, storetest.Key, content)
 			require.NoError(t, store.Delete(t.Context(), storetest.Key))
-			store.MustTake(t, storetest.OtherKey, content)
+			require.NoError(t, store.TryTake(t, suspension(storetest.OtherKey)))
 		})
 	}
 }

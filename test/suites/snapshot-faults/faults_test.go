@@ -120,7 +120,8 @@ sandbox.commands.run("head -c 41943040 /dev/urandom >/data")
 sandbox.suspend()
 after_suspension = count()
 
-(folder / "large").write_bytes(os.urandom(40 << 20))
+# An upload reserves up to twice its size while it arrives, which must not displace a second template.
+(folder / "large").write_bytes(os.urandom(16 << 20))
 (folder / "Dockerfile").write_text("FROM `+framework.BusyboxImage+`\nCOPY large /\nRUN rm /large")
 Sandbox.delete_snapshot("my-agent", Sandbox.build("my-agent", folder).id)
 print(after_run, after_suspension, count())`))

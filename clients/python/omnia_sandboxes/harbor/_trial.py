@@ -27,7 +27,7 @@ _retries: ContextVar[int] = ContextVar("retries", default=0)
 
 def watch_calling_trial() -> None:
     """Has a fault become the error of the trial that is being created, and repeats the trial after that."""
-    trial = _caller(Trial)
+    trial = _caller(Trial)  # type: ignore[type-abstract]  # _caller creates no instance
     if trial is None or hasattr(trial, "agent_environment"):  # A separate verifier shares the agent's record.
         return
     queue = _caller(TrialQueue)
