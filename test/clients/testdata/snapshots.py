@@ -38,13 +38,12 @@ class Snapshots(unittest.TestCase):
         first = source.snapshot("base")
         self.assertEqual((first.name, first.session, first.image), ("base", source.session, source.get_info().image))
         self.assertGreater(first.size, 0)
-        self.assertGreater(first.expires_at, first.created_at)
+        self.assertIsNone(first.expires_at)
         self.assertEqual(self.listed(source), [(first.id, "base")])
         old = self.create(snapshot="base")
 
         source.files.write("/opt/version", "2")
-        second = source.snapshot("base", keep=True)
-        self.assertIsNone(second.expires_at)
+        second = source.snapshot("base")
         self.assertEqual(self.listed(source), [(second.id, "base")])
         new = self.create(snapshot="base")
         by_id = self.create(snapshot=second)
@@ -57,6 +56,14 @@ class Snapshots(unittest.TestCase):
             self.assertIn("structuredContent", sandbox.call("list_files"))
             self.assertEqual(Sandbox.connect(RUNTIME, sandbox.session).files.read("/opt/version"), version)
         self.assertEqual(Sandbox.create(RUNTIME, new.session, snapshot="base").files.read("/opt/version"), "2")
+
+    def test_a_snapshot_without_a_name_expires_unless_it_is_kept(self):
+        source = self.create()
+        expiring, kept = source.snapshot(), source.snapshot(keep=True)
+        for snapshot in expiring, kept:
+            self.addCleanup(Sandbox.delete_snapshot, RUNTIME, snapshot.id)
+        self.assertGreater(expiring.expires_at, expiring.created_at)
+        self.assertIsNone(kept.expires_at)
 
     def test_forks_inherit_and_diverge(self):
         source = self.create(envs={"COLOUR": "green"}, metadata={"run": "forks"}, end_after=3600)

@@ -31,13 +31,13 @@ test("a name moves, and a deletion harms no sandbox", async (t) => {
   await source.files.write("version", "1");
   const first = await source.snapshot("base");
   assert.deepEqual([first.name, first.session, first.image], ["base", source.session, (await source.getInfo()).image]);
-  assert.ok(first.size > 0 && first.expiresAt > first.createdAt);
+  assert.ok(first.size > 0);
+  assert.equal(first.expiresAt, undefined);
   assert.deepEqual(await listed(source), [[first.id, "base"]]);
   const older = await create(t, { snapshot: first });
 
   await source.files.write("version", "2");
-  const second = await source.snapshot("base", { keep: true });
-  assert.equal(second.expiresAt, undefined);
+  const second = await source.snapshot("base");
   assert.deepEqual(await listed(source), [[second.id, "base"]]);
   const newer = await create(t, { snapshot: "base" });
 
@@ -51,6 +51,15 @@ test("a name moves, and a deletion harms no sandbox", async (t) => {
     assert.equal(await sandbox.files.read("version"), version);
     assert.equal(await (await Sandbox.connect(runtime, sandbox.session)).files.read("version"), version);
   }
+});
+
+test("a snapshot without a name expires unless it is kept", async (t) => {
+  const source = await create(t);
+  const expiring = await source.snapshot();
+  const kept = await source.snapshot(undefined, { keep: true });
+  for (const { id } of [expiring, kept]) t.after(() => Sandbox.deleteSnapshot(runtime, id));
+  assert.ok(expiring.expiresAt > expiring.createdAt);
+  assert.equal(kept.expiresAt, undefined);
 });
 
 test("forks inherit and diverge", async (t) => {
