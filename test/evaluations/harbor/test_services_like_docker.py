@@ -73,7 +73,7 @@ def test_a_network_policy_applies_to_every_service(start_job, tasks):
 
 def test_a_lost_service_is_an_error_and_not_a_score(start_job, tasks):
     write_task(tasks / "lost", image=APP, solution=GATE, environment=STORE)
-    job = start_job(tasks, *ORACLE)
+    job = start_job(tasks, *ORACLE, "--retry-exclude", "RuntimeRequestError")
     session = eventually("the group runs", lambda: sandboxes("running", job=job.name))[0].session
     main = Sandbox.connect(RUNTIME, session, instance="main")
     eventually("the agent waits", lambda: main.files.exists("/tmp/waiting"))

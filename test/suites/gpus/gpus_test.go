@@ -46,7 +46,9 @@ func TestGPUs(t *testing.T) {
 		t.Run(harness, func(t *testing.T) {
 			e := e.In(t)
 			e.Inits("--evaluations --cpu-request 50m --no-network --max-gpus 1")
-			evaluation.RunsPytest(e, harness, programs, "export TEST_DEVICE="+device+"; ", "test_gpus_like_docker.py")
+			// The class has no network, and the tasks' images are only on the node.
+			const prepare = "export TEST_DEVICE=" + device + " OMNIA_SANDBOX_ACCEPT+=,network,unread-image\n"
+			evaluation.RunsPytest(e, harness, programs, prepare, "test_gpus_like_docker.py")
 		})
 	}
 }

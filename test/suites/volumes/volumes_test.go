@@ -99,8 +99,9 @@ func isSparedByEvaluations(e actor.Evaluator) {
 	require.NoError(e.T, err)
 	folder := e.DataFolder(e.T, e.NS, "data")
 	before := framework.Fingerprint(e.T, folder)
-	e.Inits("--evaluations --no-network --volume data:/usr/sbin/shared:rw")
-	evaluation.RunsPytest(e, "inspect", inspect, "", "test_volumes_like_docker.py")
+	e.Inits("--evaluations --cpu-request 50m --no-network --volume data:/usr/sbin/shared:rw")
+	const accept = "OMNIA_SANDBOX_ACCEPT+=,class-volumes,unread-image\n" // the image is only on the node
+	evaluation.RunsPytest(e, "inspect", inspect, accept, "test_volumes_like_docker.py")
 	assert.Equal(e.T, before, framework.Fingerprint(e.T, folder))
 }
 

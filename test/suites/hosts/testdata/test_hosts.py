@@ -6,7 +6,8 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from omnia_sandboxes import Forbidden, Sandbox
+from losses import when_reachable
+from omnia_sandboxes import Forbidden, Lost, Sandbox
 from support import DEBIAN, RUNTIME, claim_of, kubectl, output_of, pod_of
 
 BOTH = [MIRROR, TRACKER] = ["packages.example.com", "tracker.example.com"]
@@ -91,8 +92,10 @@ class LifetimeTest(unittest.TestCase):
         with sandbox.fork()[0] as fork:
             self.assertEqual(reached_at_start(fork), [TRACKER])
         kubectl("delete", "pod", pod_of(sandbox))
+        self.assertRaises(Lost, when_reachable, sandbox.files.list, "/")
         self.assertEqual(reached_at_start(sandbox), [TRACKER])
         kubectl("delete", "sbx", kubectl("get", claim_of(sandbox), "-o", "jsonpath={.status.sandboxName}"))
+        self.assertRaises(Lost, when_reachable, sandbox.files.list, "/")
         self.assertEqual(reached_at_start(sandbox), [TRACKER])
 
         sandbox.suspend()
