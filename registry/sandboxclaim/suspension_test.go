@@ -10,10 +10,12 @@ import (
 	"github.com/stretchr/testify/require"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apiserver/pkg/registry/rest"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
@@ -90,6 +92,7 @@ func TestOverdueSandbox_CanBeAcquired_ButGetsNoNewLifetime(t *testing.T) {
 func reachSuspensionLimit(w *world) *sandbox.SandboxClaim {
 	other := w.get(shellClaim).DeepCopy()
 	other.Status.Phase = sandbox.PhasePending
+	other.Status.SandboxName = "box"
 	other.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonSuspended}}
 	for i := range lifecycle.MaxAsleep {
 		other.Name = fmt.Sprint(i)
@@ -121,6 +124,24 @@ func TestSuspension_OneTooMany_KeepsAFailedClaimWhoseReplacementWouldBeRefused(t
 			assert.Equal(t, failed.UID, w.get(shellClaim).UID)
 		})
 	}
+}
+
+func TestSuspension_OneTooMany_KeepsAFailedClaimWhoseRecordIsBeingDeleted(t *testing.T) {
+	w := newWorld(t, 10)
+	failed := w.declares("s", "session")
+	w.becomes(failed.Name, sandbox.PhaseFailed, v1alpha1.ReasonUnschedulable, "")
+	_, _, err := w.config.Workspaces.Directories.Delete(claims.WithoutSubresource(w.agent()), failed.Name,
+		rest.ValidateAllObjectFunc, &metav1.DeleteOptions{})
+	require.NoError(t, err)
+	w.withClass(&v1alpha1.SandboxClassSpec{
+		Image: image, SuspendIdle: true,
+		Filesystem: &v1alpha1.Filesystem{Workspace: &v1alpha1.WorkspaceMount{MountPath: "/workspace"}},
+	})
+	reachSuspensionLimit(w)
+
+	_, err = w.acquire(w.forUser("ann", "s"), anyClaim, declaring("s", "session", 0))
+	tooMany.require(t, err)
+	assert.Equal(t, failed.UID, w.get(failed.Name).UID)
 }
 
 func TestSuspension_OneTooMany_IsRefused_AndSoIsASandboxThatWouldBeSuspended(t *testing.T) {

@@ -1,7 +1,6 @@
 package acquire
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -84,11 +83,16 @@ type sessionState struct {
 	revision int64
 }
 
-// check reads what a new claim depends on, and completes or refuses the claim. It writes nothing.
+// check reads what a new claim depends on, and completes or refuses the claim. It writes nothing. It returns
+// errRecordEnding only if nothing else refuses the claim, because callers wait for that error to pass.
 func (a *acquisition) check(ctx context.Context, fresh *sandbox.SandboxClaim, version string) (read prerequisites, err error) {
 	read.record, read.sameRecord, err = a.workspaces.Directories.Read(ctx, a.req.name, version)
-	if err = cmp.Or(err, a.checkRecord(read.record)); err != nil {
+	if err != nil {
 		return read, err
+	}
+	recordErr := a.checkRecord(read.record)
+	if recordErr != nil && !errors.Is(recordErr, errRecordEnding) {
+		return read, recordErr
 	}
 	if read.session, err = a.readSession(ctx, version); err != nil {
 		return read, err
@@ -112,9 +116,11 @@ func (a *acquisition) check(ctx context.Context, fresh *sandbox.SandboxClaim, ve
 		return read, err
 	}
 	if fresh.Spec.SuspendAtEnd || read.want != nil && read.want.Class.SuspendIdle {
-		return read, a.waiters.Backlog.AdmitSuspension(fresh.Namespace, a.req.key.runtime)
+		if err := a.waiters.Backlog.AdmitSuspension(fresh.Namespace, a.req.key.runtime); err != nil {
+			return read, err
+		}
 	}
-	return read, nil
+	return read, recordErr
 }
 
 // prepare refuses a new claim or gives its transaction. A claim with a mount is written with its WorkspaceDirectory, so the
