@@ -53,7 +53,7 @@ func TestDirectory_Full_StillStartsRestoresAndDeletes(t *testing.T) {
 				order.Suspension = 1
 				return order
 			}
-			require.NoError(t, first.TryTake(t, suspension(storetest.Key)))
+			first.MustFulfil(t, suspension(storetest.Key), content)
 			first.Stop()
 
 			store := storetest.Start(t, storage.Configure)
@@ -63,7 +63,7 @@ func TestDirectory_Full_StillStartsRestoresAndDeletes(t *testing.T) {
 			assert.Equal(t, []string{storetest.Name(storetest.Key)}, storage.Contents(t))
 			store.MustRestore(t, storetest.Key, content)
 			require.NoError(t, store.Delete(t.Context(), storetest.Key))
-			require.NoError(t, store.TryTake(t, suspension(storetest.OtherKey)))
+			store.MustFulfil(t, suspension(storetest.OtherKey), content)
 		})
 	}
 }

@@ -49,7 +49,13 @@ func (s *Store) TryRestore(t *testing.T, order snapshotapi.Restore) error {
 // MustTake stores an archive.
 func (s *Store) MustTake(t *testing.T, key snapshotapi.Key, content []byte) {
 	t.Helper()
-	archive, err := s.Take(waittest.Context(t), TakeOrder(key, NewPod(t, Sends(content))), func(int64) {})
+	s.MustFulfil(t, TakeOrder(key, NewPod(t, Sends(content))), content)
+}
+
+// MustFulfil checks that an order stores this content.
+func (s *Store) MustFulfil(t *testing.T, order snapshotapi.Take, content []byte) {
+	t.Helper()
+	archive, err := s.Take(waittest.Context(t), order, func(int64) {})
 	require.NoError(t, err)
 	require.Equal(t, describe(content), archive)
 }

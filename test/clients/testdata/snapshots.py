@@ -43,7 +43,8 @@ class Snapshots(unittest.TestCase):
         old = self.create(snapshot="base")
 
         source.files.write("/opt/version", "2")
-        second = source.snapshot("base")
+        second = source.snapshot("base", keep=True)
+        self.assertIsNone(second.expires_at)
         self.assertEqual(self.listed(source), [(second.id, "base")])
         new = self.create(snapshot="base")
         by_id = self.create(snapshot=second)

@@ -37,7 +37,8 @@ test("a name moves, and a deletion harms no sandbox", async (t) => {
   const older = await create(t, { snapshot: first });
 
   await source.files.write("version", "2");
-  const second = await source.snapshot("base");
+  const second = await source.snapshot("base", { keep: true });
+  assert.equal(second.expiresAt, undefined);
   assert.deepEqual(await listed(source), [[second.id, "base"]]);
   const newer = await create(t, { snapshot: "base" });
 
