@@ -5,7 +5,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from losses import delete_pod, restart_container, when_reachable
+from losses import delete_pod, expect_loss, restart_container, when_reachable
 from omnia_sandboxes import Lost, Sandbox
 from support import RUNTIME, await_suspension, output_of
 
@@ -61,7 +61,7 @@ class LostFilesTest(unittest.TestCase):
 
     def test_a_new_object_is_told_of_a_loss_that_nobody_knows(self):
         restart_container(self.sandbox)
-        self.assertRaises(Lost, when_reachable, self.connect().files.list, "/")
+        expect_loss(self.connect())
         self.assertFalse(self.connect().files.exists("/data"))
 
     def test_a_suspension_is_no_loss_and_hides_none(self):
@@ -73,7 +73,7 @@ class LostFilesTest(unittest.TestCase):
         self.assertEqual(output_of(self.sandbox, "touch /data/later; ls /data"), "before\nlater")
         other = self.connect()
         restart_container(self.sandbox)
-        self.assertRaises(Lost, when_reachable, other.files.list, "/")
+        expect_loss(other)
         self.assertEqual(output_of(other, "ls /data"), "before")
         suspend(other)
         self.assertRaisesRegex(Lost, "as they were in the snapshot", self.sandbox.files.list, "/")

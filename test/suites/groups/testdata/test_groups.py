@@ -6,7 +6,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from losses import when_reachable
+from losses import expect_loss
 from omnia_sandboxes import Ended, Forbidden, ImageNotFound, Lost, Sandbox, SandboxError
 from support import DEBIAN, MISSING, NAMESPACE, RUNTIME, kubectl, output_of, serve
 
@@ -67,7 +67,7 @@ class NamesTest(GroupTest):
         for number, disrupt in enumerate([lambda: None, restart, lambda: delete_pod("db"), delete_sandbox]):
             disrupt()
             if number:
-                self.assertRaises(Lost, when_reachable, db.files.list, "/")
+                expect_loss(db)
             serve(db, str(number))
             self.assertEqual(output_of(app, f"curl -sSm 5 db My_DB {TRACKER}"), str(number) * 3)
             output_of(db, "getent hosts app")

@@ -6,8 +6,8 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from losses import when_reachable
-from omnia_sandboxes import Forbidden, Lost, Sandbox
+from losses import delete_pod, expect_loss
+from omnia_sandboxes import Forbidden, Sandbox
 from support import DEBIAN, RUNTIME, claim_of, kubectl, output_of, pod_of
 
 BOTH = [MIRROR, TRACKER] = ["packages.example.com", "tracker.example.com"]
@@ -91,11 +91,11 @@ class LifetimeTest(unittest.TestCase):
         self.assertEqual(reached(Sandbox.create(RUNTIME, sandbox.session, hosts=[MIRROR])), [TRACKER])
         with sandbox.fork()[0] as fork:
             self.assertEqual(reached_at_start(fork), [TRACKER])
-        kubectl("delete", "pod", pod_of(sandbox))
-        self.assertRaises(Lost, when_reachable, sandbox.files.list, "/")
+        delete_pod(sandbox)
+        expect_loss(sandbox)
         self.assertEqual(reached_at_start(sandbox), [TRACKER])
         kubectl("delete", "sbx", kubectl("get", claim_of(sandbox), "-o", "jsonpath={.status.sandboxName}"))
-        self.assertRaises(Lost, when_reachable, sandbox.files.list, "/")
+        expect_loss(sandbox)
         self.assertEqual(reached_at_start(sandbox), [TRACKER])
 
         sandbox.suspend()

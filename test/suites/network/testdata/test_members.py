@@ -2,8 +2,8 @@
 
 import unittest
 
-from losses import when_reachable
-from omnia_sandboxes import Lost, Sandbox
+from losses import expect_loss
+from omnia_sandboxes import Sandbox
 from support import RUNTIME, kubectl, output_of, serve
 from support_network import DOWN, PLAIN, SITE
 
@@ -63,7 +63,7 @@ class MembersTest(unittest.TestCase):
         kubectl("delete", "quota", "none")
         self.assertIn("Could not resolve host", absent.stderr)
         self.assertIsNone(absent.notice)
-        self.assertRaises(Lost, when_reachable, web.files.list, "/")
+        expect_loss(web)
         finds("second")
 
     def test_a_member_is_reached_by_the_host_name_that_it_announces(self):

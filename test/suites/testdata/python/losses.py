@@ -37,6 +37,15 @@ def when_reachable(call: Callable[..., T], *arguments: object) -> T:
             time.sleep(0.1)
 
 
+def expect_loss(sandbox: Sandbox) -> None:
+    """Fails unless the sandbox's next call raises Lost."""
+    try:
+        when_reachable(sandbox.files.list, "/")
+    except Lost:
+        return
+    raise AssertionError("Lost not raised")
+
+
 def after_loss(sandbox: Sandbox, command: str) -> CommandResult:
     """Returns the result of the first command that the sandbox runs."""
     with suppress(Lost):
