@@ -29,6 +29,14 @@ func (w *world) fillRecords() {
 	}
 }
 
+// deleteRecord starts the deletion of a record, which its finalizer holds up.
+func (w *world) deleteRecord(name string) {
+	w.t.Helper()
+	_, _, err := w.config.Workspaces.Directories.Delete(claims.WithoutSubresource(w.agent()), name,
+		rest.ValidateAllObjectFunc, &metav1.DeleteOptions{})
+	require.NoError(w.t, err)
+}
+
 func TestRecord_AtTheLimit_ScratchAndKnownHandlesGoOn(t *testing.T) {
 	w := newWorld(t, 10)
 	w.fillRecords()
@@ -152,10 +160,8 @@ func TestRecord_OfASessionWorkspace_IsClaimedAgainPlainly(t *testing.T) {
 func TestRecord_BeingDeleted_TheAcquireWaitsUntilItsFilesAreGone(t *testing.T) {
 	w := newWorld(t, 10)
 	w.ends(w.declares("s", "session"))
-	_, _, err := w.config.Workspaces.Directories.Delete(claims.WithoutSubresource(w.agent()), shellClaim,
-		rest.ValidateAllObjectFunc, &metav1.DeleteOptions{})
-	require.NoError(t, err)
-	_, err = w.acquire(w.forUser("ann", "s"), anyClaim, declaring("s", "session", 0))
+	w.deleteRecord(shellClaim)
+	_, err := w.acquire(w.forUser("ann", "s"), anyClaim, declaring("s", "session", 0))
 	refused{500, "ServerTimeout", "and its files are still being deleted: ask again"}.require(t, err)
 
 	fresh, out := w.replica(), make(chan outcome, 1) // its watch has no event of the earlier claim to deliver

@@ -10,12 +10,10 @@ import (
 	"github.com/stretchr/testify/require"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apiserver/pkg/registry/rest"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
-	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
@@ -130,16 +128,14 @@ func TestSuspension_OneTooMany_KeepsAFailedClaimWhoseRecordIsBeingDeleted(t *tes
 	w := newWorld(t, 10)
 	failed := w.declares("s", "session")
 	w.becomes(failed.Name, sandbox.PhaseFailed, v1alpha1.ReasonUnschedulable, "")
-	_, _, err := w.config.Workspaces.Directories.Delete(claims.WithoutSubresource(w.agent()), failed.Name,
-		rest.ValidateAllObjectFunc, &metav1.DeleteOptions{})
-	require.NoError(t, err)
+	w.deleteRecord(failed.Name)
 	w.withClass(&v1alpha1.SandboxClassSpec{
 		Image: image, SuspendIdle: true,
 		Filesystem: &v1alpha1.Filesystem{Workspace: &v1alpha1.WorkspaceMount{MountPath: "/workspace"}},
 	})
 	reachSuspensionLimit(w)
 
-	_, err = w.acquire(w.forUser("ann", "s"), anyClaim, declaring("s", "session", 0))
+	_, err := w.acquire(w.forUser("ann", "s"), anyClaim, declaring("s", "session", 0))
 	tooMany.require(t, err)
 	assert.Equal(t, failed.UID, w.get(failed.Name).UID)
 }
