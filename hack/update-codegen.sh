@@ -53,5 +53,3 @@ sed -i 's/^\tfor _, obj := range objects {$/\to = guessingTracker{o}\n&/' genera
 
 # The neighbours' CRDs, for a cluster without Omnia. --modfile keeps the generator out of the product's go.mod.
 go tool -modfile=hack/tools/dev/go.mod controller-gen crd paths=./apis/omnia/... output:crd:dir=manifests/omnia-crds
-# controller-gen takes the deprecated Go type Connection for a kind.
-rm manifests/omnia-crds/omnia.altairalabs.ai_connections.yaml

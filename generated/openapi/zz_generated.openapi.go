@@ -82,7 +82,6 @@ func GetOpenAPIDefinitions(ref common.ReferenceCallback) map[string]common.OpenA
 		v1alpha1.Declaration{}.OpenAPIModelName():                      schema_omnia_sandboxes_apis_sandbox_v1alpha1_Declaration(ref),
 		v1alpha1.DeclaredMount{}.OpenAPIModelName():                    schema_omnia_sandboxes_apis_sandbox_v1alpha1_DeclaredMount(ref),
 		v1alpha1.DeclaredSandbox{}.OpenAPIModelName():                  schema_omnia_sandboxes_apis_sandbox_v1alpha1_DeclaredSandbox(ref),
-		v1alpha1.DeploymentRecord{}.OpenAPIModelName():                 schema_omnia_sandboxes_apis_sandbox_v1alpha1_DeploymentRecord(ref),
 		v1alpha1.Disruption{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_Disruption(ref),
 		v1alpha1.Dockerfile{}.OpenAPIModelName():                       schema_omnia_sandboxes_apis_sandbox_v1alpha1_Dockerfile(ref),
 		v1alpha1.DockerfileInfo{}.OpenAPIModelName():                   schema_omnia_sandboxes_apis_sandbox_v1alpha1_DockerfileInfo(ref),
@@ -4185,34 +4184,6 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_DeclaredSandbox(ref common.Ref
 	}
 }
 
-func schema_omnia_sandboxes_apis_sandbox_v1alpha1_DeploymentRecord(ref common.ReferenceCallback) common.OpenAPIDefinition {
-	return common.OpenAPIDefinition{
-		Schema: spec.Schema{
-			SchemaProps: spec.SchemaProps{
-				Description: "DeploymentRecord named one state of a sandbox's Deployment.\n\nDeprecated: sandboxes no longer run in Deployments, and no object has a field of this type.",
-				Type:        []string{"object"},
-				Properties: map[string]spec.Schema{
-					"uid": {
-						SchemaProps: spec.SchemaProps{
-							Default: "",
-							Type:    []string{"string"},
-							Format:  "",
-						},
-					},
-					"generation": {
-						SchemaProps: spec.SchemaProps{
-							Default: 0,
-							Type:    []string{"integer"},
-							Format:  "int64",
-						},
-					},
-				},
-				Required: []string{"uid", "generation"},
-			},
-		},
-	}
-}
-
 func schema_omnia_sandboxes_apis_sandbox_v1alpha1_Disruption(ref common.ReferenceCallback) common.OpenAPIDefinition {
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
@@ -6384,7 +6355,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxAcquireStatus(ref commo
 					},
 					"settings": {
 						SchemaProps: spec.SchemaProps{
-							Description: "settings confirms the claim's image, cpu, memory, disk, sharedMemory, noNetwork, snapshot, group, volumes, gpus, project and current hosts, if it has any. An earlier release ignores these settings, so do not use a sandbox whose response lacks one that you asked for.",
+							Description: "settings confirms the claim's image, cpu, memory, disk, sharedMemory, noNetwork, snapshot, group, volumes, gpus, project and current hosts, if it has any.",
 							Ref:         ref(v1alpha1.SandboxSettings{}.OpenAPIModelName()),
 						},
 					},

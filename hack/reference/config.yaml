@@ -2,7 +2,6 @@
 processor:
   ignoreTypes:
     - "v1alpha1\\..*List$"
-    - "v1alpha1\\.DeploymentRecord$" # deprecated, and part of no object
     - "omnia/v1alpha1\\.Connection(Spec)?$" # deprecated, and in no scheme
     - "meta/v1\\.TypeMeta$" # its two fields are written by the template
 render:

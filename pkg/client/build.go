@@ -56,7 +56,7 @@ func (c *Client) Build(ctx context.Context, spec v1alpha1.BuildStartSpec,
 func (c *Client) startBuild(ctx context.Context, spec v1alpha1.BuildStartSpec, dryRun []string) (v1alpha1.BuildInfo, error) {
 	id := string(uuid.NewUUID())
 	var answer *v1alpha1.BuildStart
-	err := c.retryIfServed(ctx, c.Clock.Now().Add(c.timeout(ctx)), func(ctx context.Context) (err error) {
+	err := c.retry(ctx, c.Clock.Now().Add(c.timeout(ctx)), func(ctx context.Context) (err error) {
 		answer, err = c.builds.SandboxBuilds(c.namespace).Start(ctx, id, &v1alpha1.BuildStart{Spec: spec},
 			metav1.CreateOptions{DryRun: dryRun})
 		return err
@@ -70,7 +70,7 @@ func (c *Client) startBuild(ctx context.Context, spec v1alpha1.BuildStartSpec, d
 // followBuild replaces info by the build's state, with the lines of its log that follow those of info.
 func (c *Client) followBuild(ctx context.Context, agentRuntime string, info *v1alpha1.BuildInfo) error {
 	body := &v1alpha1.BuildProgress{Spec: v1alpha1.BuildProgressSpec{AgentRuntime: agentRuntime, LogOffset: info.Log.End()}}
-	return c.retryIfServed(ctx, c.Clock.Now().Add(c.timeout(ctx)), func(ctx context.Context) error {
+	return c.retry(ctx, c.Clock.Now().Add(c.timeout(ctx)), func(ctx context.Context) error {
 		answer, err := c.builds.SandboxBuilds(c.namespace).Progress(ctx, info.ID, body, metav1.CreateOptions{})
 		if err == nil {
 			*info = ptr.Deref(answer.Status, *info)

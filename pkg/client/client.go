@@ -137,7 +137,6 @@ func (o *acquireOptions) pause(s v1alpha1.SandboxAcquireStatus, took time.Durati
 //   - a NotReadyError when the client's or ctx's deadline passes
 //   - an UnreachableError if the sandbox accepts no connection
 //   - a MountChangedError if the claim was replaced by one with another mount role
-//   - an UnconfirmedError if the server does not confirm the image, size, volumes, network or snapshot of spec.Settings
 //   - ctx's error if ctx is cancelled
 //   - the server's own error if the server refuses; see the Is functions of v1alpha1
 //
@@ -168,7 +167,7 @@ func (h *Handle) Acquire(ctx context.Context, opts ...AcquireOption) (*Sandbox, 
 	log := klog.FromContext(ctx)
 	delay := callBackoff
 	last, retry := NotReadyError{}, retryPolicy{}
-	var createdUID types.UID // of the claim that an earlier call has created
+	var created bool // whether an earlier call has created the claim
 	for {
 		if err := call.declareIfNeeded(ctx); err != nil {
 			return nil, err
@@ -183,8 +182,6 @@ func (h *Handle) Acquire(ctx context.Context, opts ...AcquireOption) (*Sandbox, 
 		switch {
 		case ctx.Err() != nil:
 			return nil, c.notReady(ctx, last, began)
-		case err == nil && unconfirmedSetting(h.spec.Settings, answer.Status.Settings) != "":
-			return nil, c.refuseUnconfirmed(ctx, h.spec, answer.Status, createdUID)
 		case err == nil && !call.accept(answer.Status.Mount):
 			return nil, &MountChangedError{Claim: answer.Status.ClaimName, Had: roleOf(call.mount), Has: roleOf(answer.Status.Mount)}
 		case err == nil && answer.Status.Phase == v1alpha1.PhaseBound:
@@ -194,7 +191,7 @@ func (h *Handle) Acquire(ctx context.Context, opts ...AcquireOption) (*Sandbox, 
 			}
 			sandbox := c.sandbox(h.spec, answer.Status)
 			sandbox.handle = h
-			sandbox.Created = sandbox.Created || createdUID != ""
+			sandbox.Created = sandbox.Created || created
 			sandbox.WokenAt = ptr.Deref(answer.Status.WokenAt, metav1.MicroTime{}).Time
 			sandbox.LastDisruption = answer.Status.LastDisruption
 			if err := c.waitReachable(ctx, sandbox, options.ports); err != nil {
@@ -203,9 +200,7 @@ func (h *Handle) Acquire(ctx context.Context, opts ...AcquireOption) (*Sandbox, 
 			return sandbox, nil
 		case err == nil:
 			s := answer.Status
-			if s.Created {
-				createdUID = s.ClaimUID
-			}
+			created = created || s.Created
 			last = NotReadyError{Claim: s.ClaimName, Phase: s.Phase, Reason: s.Reason, Message: s.Message}
 			if options.progress != nil {
 				options.progress(s)

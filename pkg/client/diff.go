@@ -14,7 +14,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/diff"
 )
 
-var errNoDiff = errors.New("the preview ended without one, as it does on a server that is too old")
+var errNoDiff = errors.New("the preview ended without one")
 
 // WithDiff stores the changed lines of a preview in into. The call fails unless they are those of the preview's digest.
 // It needs the verb get on projectversions/diff.

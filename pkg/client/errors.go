@@ -48,10 +48,6 @@ type UnreachableError struct {
 	Sandbox *Sandbox
 	// Err names the ports and wraps the last dial's error.
 	Err error
-	// Address is the address of the first port that was dialled; empty if none was.
-	//
-	// Deprecated: several ports may have been dialled. Use Sandbox.Addresses.
-	Address string
 }
 
 func (e *UnreachableError) Error() string {
@@ -84,27 +80,6 @@ type MountChangedError struct {
 func (e *MountChangedError) Error() string {
 	return fmt.Sprintf("sandbox %s mounts %s, but the conversation had %s: start a new session, or declare %[3]s again once this sandbox has ended",
 		e.Claim, e.Has, e.Had)
-}
-
-// UnconfirmedError says that the server did not confirm a setting. An earlier release ignores settings that it does not
-// know, so the sandbox would have another image, size, network or files than was asked for. If Acquire created the
-// claim, it has released it.
-type UnconfirmedError struct {
-	// Claim is the claim's name.
-	Claim string
-	// Setting is the setting's name in the API, such as image.
-	Setting string
-	// ReleaseErr is why the claim could not be released. It then ends when it is idle.
-	ReleaseErr error
-}
-
-func (e *UnconfirmedError) Error() string {
-	text := fmt.Sprintf("the server did not confirm settings.%s for sandbox %s: "+
-		"upgrade all replicas of the server, or leave that setting out", e.Setting, e.Claim)
-	if e.ReleaseErr != nil {
-		text += fmt.Sprintf("; releasing the sandbox failed: %v", e.ReleaseErr)
-	}
-	return text
 }
 
 // PromotionError says that a promotion ended as Refused or Failed. The project is untouched.

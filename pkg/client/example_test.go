@@ -92,9 +92,6 @@ func ExampleClient_Acquire_settings() {
 		AgentRuntime: "my-agent", SessionID: "task-17", Handle: "shell/default", KeepWaiting: true,
 		Settings: &v1alpha1.SandboxSettings{Image: "registry.example.com/tasks/17:v1", Memory: &memory, NoNetwork: true},
 	})
-	if unconfirmed, ok := errors.AsType[*client.UnconfirmedError](err); ok {
-		log.Fatalf("the server is too old for the setting %s", unconfirmed.Setting)
-	}
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -19,7 +19,7 @@ func (s *Sandbox) SetHosts(ctx context.Context, hosts ...string) error {
 	c := s.client
 	body := &v1alpha1.SandboxHosts{Spec: v1alpha1.SandboxHostsSpec{UID: s.UID}}
 	body.Spec.Allow = hosts
-	err := c.retryIfServed(ctx, c.Clock.Now().Add(c.timeout(ctx)), func(ctx context.Context) error {
+	err := c.retry(ctx, c.Clock.Now().Add(c.timeout(ctx)), func(ctx context.Context) error {
 		_, err := c.claims.SetHosts(ctx, s.Name, body, metav1.CreateOptions{})
 		return err
 	})

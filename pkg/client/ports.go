@@ -60,7 +60,7 @@ func (c *Client) waitAccepting(ctx context.Context, s *Sandbox, ports []string, 
 		if ctx.Err() != nil || !c.Clock.Now().Before(deadline) {
 			err = fmt.Errorf("it does not accept connections on %s: %w; only pods of namespace %s with the labels %s may connect",
 				strings.Join(ports, ", "), err, s.Namespace, v1alpha1.AgentLabels(s.runtime))
-			return &UnreachableError{Sandbox: s, Err: err, Address: s.Addresses[ports[0]]}
+			return &UnreachableError{Sandbox: s, Err: err}
 		}
 		pause := delay.Step()
 		klog.FromContext(ctx).V(2).Info("Sandbox accepts no connection yet; dialling again", "ports", ports, "after", pause, "err", err)

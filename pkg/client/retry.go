@@ -1,9 +1,11 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"net/http"
 	"regexp"
 	"strings"
@@ -103,6 +105,9 @@ func tlsFailed(err error) bool {
 	return errors.As(err, &unverified) || errors.As(err, &refused) || errors.As(err, &notTLS)
 }
 
+// cleanupTimeout limits a call that removes what a failed or cancelled call has left.
+const cleanupTimeout = 10 * time.Second
+
 // sleep returns ctx's error if ctx ends first.
 func (c *Client) sleep(ctx context.Context, d time.Duration) error {
 	if d <= 0 {
@@ -113,5 +118,24 @@ func (c *Client) sleep(ctx context.Context, d time.Duration) error {
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
+	}
+}
+
+// retry repeats a call after the errors that Acquire retries, until the deadline.
+func (c *Client) retry(ctx context.Context, deadline time.Time, call func(context.Context) error) error {
+	delay := callBackoff
+	var policy retryPolicy
+	for {
+		_, timeout := c.limitCall(max(deadline.Sub(c.Clock.Now()), 0))
+		limited, cancel := context.WithTimeout(ctx, timeout)
+		err := call(limited)
+		cancel()
+		now := c.Clock.Now()
+		if err == nil || !policy.allows(err, now) {
+			return err
+		}
+		if c.sleep(ctx, min(pauseAfter(err, &delay), deadline.Sub(now))) != nil || !c.Clock.Now().Before(deadline) {
+			return fmt.Errorf("%w; the last call failed: %w", cmp.Or(ctx.Err(), context.DeadlineExceeded), err)
+		}
 	}
 }

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -16,11 +15,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/fake"
 )
 
-func (r reply) confirming(settings *v1alpha1.SandboxSettings) reply {
-	r.status.Settings = settings
-	return r
-}
-
 // recordReleases answers each release with err.
 func recordReleases(set *fake.Clientset, err error) *[]v1alpha1.SandboxReleaseSpec {
 	var released []v1alpha1.SandboxReleaseSpec
@@ -32,54 +26,6 @@ func recordReleases(set *fake.Clientset, err error) *[]v1alpha1.SandboxReleaseSp
 		return isRelease, body, err
 	})
 	return &released
-}
-
-func TestAcquire_FailsAtTheFirstAnswerThatLacksASetting(t *testing.T) {
-	image := &v1alpha1.SandboxSettings{Image: "example.com/a"}
-	another := bound
-	another.status.ClaimUID = "another"
-	for name, tt := range map[string]struct {
-		replies  []reply
-		releases bool
-	}{
-		"while it waits":                    {[]reply{waiting}, true},
-		"only when it is Bound":             {[]reply{waiting.confirming(image), bound}, true},
-		"with another value":                {[]reply{waiting.confirming(&v1alpha1.SandboxSettings{Image: "b"})}, true},
-		"the claim existed":                 {[]reply{bound}, false},
-		"somebody else replaced this claim": {[]reply{waiting.confirming(image), another}, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			set := fake.NewSimpleClientset()
-			released := recordReleases(set, nil)
-			c, _, asked := servingWith(t, set, tt.replies...)
-			withImage := spec
-			withImage.Settings = image
-
-			_, err := c.Acquire(t.Context(), withImage)
-
-			assert.Equal(t, &UnconfirmedError{Claim: "a", Setting: "image"}, err)
-			assert.Len(t, tt.replies, *asked)
-			if tt.releases {
-				assert.Equal(t, []v1alpha1.SandboxReleaseSpec{{UID: "u", Now: true}}, *released)
-			} else {
-				assert.Empty(t, *released)
-			}
-		})
-	}
-}
-
-func TestAcquire_NoNetworkNeedsNoConfirmation_OnlyWithRequireNoEgress(t *testing.T) {
-	set := fake.NewSimpleClientset()
-	recordReleases(set, errors.New("connection refused"))
-	c, _, _ := servingWith(t, set, waiting, bound)
-	offline := spec
-	offline.Settings = &v1alpha1.SandboxSettings{NoNetwork: true}
-	_, err := c.Acquire(t.Context(), offline)
-	assert.Regexp(t, "settings.noNetwork.*releasing the sandbox failed: connection refused", err)
-
-	offline.Settings.RequireNoEgress = true
-	_, err = c.Acquire(t.Context(), offline)
-	assert.NoError(t, err)
 }
 
 func TestAcquire_WithKeepWaiting_WaitsAnHourWithoutLosingItsPosition(t *testing.T) {

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
@@ -82,7 +81,7 @@ func (t *snapshotTake) follow(ctx context.Context, progress func(v1alpha1.Snapsh
 	}
 	for ctx.Err() == nil && c.Clock.Now().Before(deadline) {
 		sent := c.Clock.Now()
-		err := c.retryIfServed(ctx, deadline, func(ctx context.Context) error {
+		err := c.retry(ctx, deadline, func(ctx context.Context) error {
 			return t.send(ctx, min(longest, deadline.Sub(c.Clock.Now())))
 		})
 		if err != nil || t.last.Phase.Ended() {
@@ -139,7 +138,7 @@ func (c *Client) ListSnapshots(ctx context.Context, spec v1alpha1.SnapshotSearch
 	for {
 		body := &v1alpha1.SnapshotSearch{Spec: spec}
 		var page *v1alpha1.SnapshotSearch
-		err := c.retryIfServed(ctx, deadline, func(ctx context.Context) (err error) {
+		err := c.retry(ctx, deadline, func(ctx context.Context) (err error) {
 			page, err = c.snapshots.SandboxSnapshots(c.namespace).Search(ctx, v1alpha1.AnyClaim, body, metav1.CreateOptions{})
 			return err
 		})
@@ -159,35 +158,9 @@ func (c *Client) ListSnapshots(ctx context.Context, spec v1alpha1.SnapshotSearch
 func (c *Client) DeleteSnapshot(ctx context.Context, agentRuntime, snapshot string) (bool, error) {
 	body := &v1alpha1.SnapshotRemove{Spec: v1alpha1.SnapshotRemoveSpec{AgentRuntime: agentRuntime, Snapshot: snapshot}}
 	var answer *v1alpha1.SnapshotRemove
-	err := c.retryIfServed(ctx, c.Clock.Now().Add(c.timeout(ctx)), func(ctx context.Context) (err error) {
+	err := c.retry(ctx, c.Clock.Now().Add(c.timeout(ctx)), func(ctx context.Context) (err error) {
 		answer, err = c.snapshots.SandboxSnapshots(c.namespace).Remove(ctx, v1alpha1.AnyClaim, body, metav1.CreateOptions{})
 		return err
 	})
 	return err == nil && answer.Status.Deleted, err
-}
-
-// retryIfServed retries a call as Acquire does, with one exception. A server without the subresource answers like a
-// group that is not served at the moment, so that answer is retried only briefly.
-func (c *Client) retryIfServed(ctx context.Context, deadline time.Time, call func(context.Context) error) error {
-	delay := callBackoff
-	var retry retryPolicy
-	lastServed := c.Clock.Now()
-	for {
-		_, timeout := c.limitCall(max(deadline.Sub(c.Clock.Now()), 0))
-		limited, cancel := context.WithTimeout(ctx, timeout)
-		err := call(limited)
-		cancel()
-		now := c.Clock.Now()
-		switch {
-		case err == nil || !retry.allows(err, now):
-			return err
-		case !apierrors.IsNotFound(err):
-			lastServed = now
-		case now.Sub(lastServed) >= authorizerGrace:
-			return fmt.Errorf("the server may be too old for this call, so upgrade all of its replicas: %w", err)
-		}
-		if c.sleep(ctx, min(pauseAfter(err, &delay), deadline.Sub(now))) != nil || !c.Clock.Now().Before(deadline) {
-			return fmt.Errorf("%w; the last call failed: %w", cmp.Or(ctx.Err(), context.DeadlineExceeded), err)
-		}
-	}
 }

@@ -124,7 +124,6 @@ func TestSnapshot_RepeatsOneRequestUntilItIsReady_AndReportsProgress(t *testing.
 }
 
 func TestSnapshot_DoesNotBecomeReady_SaysWhy_AndLeavesNothingUnfinished(t *testing.T) {
-	unserved := apierrors.NewGenericServerResponse(404, "post", v1alpha1.Resource("sandboxclaims"), "a", "", 0, true)
 	for name, tt := range map[string]struct {
 		phase   v1alpha1.SnapshotPhase
 		err     error
@@ -134,7 +133,6 @@ func TestSnapshot_DoesNotBecomeReady_SaysWhy_AndLeavesNothingUnfinished(t *testi
 	}{
 		"it fails":   {phase: v1alpha1.SnapshotFailed, want: `^snapshot snap-1 failed \(Why\): words$`},
 		"no support": {err: refusedWith(422, v1alpha1.StatusReasonSnapshotsUnavailable), want: "^SnapshotsUnavailable$"},
-		"old server": {err: unserved, want: "too old for this call", within: 15 * time.Second},
 		"no server":  {err: io.EOF, want: "deadline exceeded; the last call failed: EOF", within: DefaultDeadline},
 		"too slow": {
 			phase: v1alpha1.SnapshotRunning, want: `Running \(Why: words\).*deadline exceeded`, within: DefaultDeadline,
@@ -225,14 +223,6 @@ func TestHandle_FromASnapshotThatIsDeleted_WorksUntilItsSandboxEnds(t *testing.T
 	_, err = handle.Acquire(t.Context())
 	assert.Equal(t, v1alpha1.StatusReasonSnapshotNotFound, apierrors.ReasonForError(err))
 	assert.Zero(t, s.client.Clock.Since(began), "it is not retried")
-}
-
-func TestAcquire_TheServerIgnoresTheSnapshot_Fails(t *testing.T) {
-	c, _, _ := serving(t, bound)
-	fromSnapshot := spec
-	fromSnapshot.Settings = &v1alpha1.SandboxSettings{Snapshot: "base"}
-	_, err := c.Acquire(t.Context(), fromSnapshot)
-	assert.Equal(t, &UnconfirmedError{Claim: "a", Setting: "snapshot"}, err)
 }
 
 func TestFork_UsesOneSnapshot_AndTheForksOutliveIt(t *testing.T) {

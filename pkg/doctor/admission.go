@@ -42,7 +42,7 @@ func refusalOf(err error) Check {
 
 func refusal(message string) Check {
 	switch {
-	case strings.Contains(message, "--ignore-webhook"): // servers up to format 4 send no cause, and conditions have none
+	case strings.Contains(message, "--ignore-webhook"): // a condition has no cause
 		return failed(message, webhookRemedy)
 	case strings.Contains(message, webhookFailure):
 		return failed(message, "Repair the webhook, or delete its configuration if it is left over.")

@@ -82,7 +82,7 @@ func (d *doctor) bucketProblem(ctx context.Context, pod *corev1.Pod) (string, er
 		text, err := io.ReadAll(io.LimitReader(response.Body, 1024))
 		return cmp.Or(strings.TrimSpace(string(text)), response.Status), err
 	}
-	return "", fmt.Errorf("it returned %s, so it may be of an older release", response.Status)
+	return "", fmt.Errorf("it returned %s", response.Status)
 }
 
 // classWith describes one class that has a feature; empty if there is none.

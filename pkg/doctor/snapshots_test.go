@@ -97,7 +97,7 @@ func TestSnapshots_ReadyStoreOnS3_IsAskedAboutItsBucket(t *testing.T) {
 	for response, want := range map[string]string{
 		"200 OK\n\n": "^Passed .*its bucket accepts writes$",
 		"503 Unavailable\n\nthe bucket is full\n": "^Failed no snapshot can be taken: the bucket is full$",
-		"404 Not Found\n\n":                       "^Passed .*did not report .*older release$",
+		"404 Not Found\n\n":                       "^Passed .*did not report .*404 Not Found$",
 	} {
 		class := &v1alpha1.ClusterSandboxClass{ObjectMeta: metav1.ObjectMeta{Name: "shared"}}
 		class.Spec.Snapshots = true

@@ -3,7 +3,6 @@ package doctor
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -90,8 +89,6 @@ func (t *trial) reach(ctx context.Context, s *v1alpha1.Sandbox, flag string) (fa
 		return "", err
 	case result.ExitCode == 1 && result.Stderr != "":
 		return strings.TrimPrefix(strings.TrimSpace(result.Stderr), "sandbox-tools: "), nil
-	case strings.HasPrefix(result.Stderr, "usage:"):
-		return "", errors.New("the server's tools image is older than this plugin, and cannot make this check: upgrade the server")
 	}
 	return "", fmt.Errorf("sandbox-tools reach ended with exit code %d", result.ExitCode)
 }

@@ -39,12 +39,6 @@ func TestAcquire_PassesSettingsOn_AndAnswersWithTheConfirmedOnes(t *testing.T) {
 	assert.NotContains(t, w.heard(), "keepWaiting")
 }
 
-func TestAcquire_SettingThatTheServerIgnores_IsRefused_AndLeavesNoSandbox(t *testing.T) {
-	w := newWorld(t, stateful)
-	assert.Regexp(t, `^501 .*Reason:.Unsupported.*settings.noNetwork`, w.acquire(`{"settings": {"noNetwork": true}}`))
-	assert.Regexp(t, `release .*"now":true`, w.heard())
-}
-
 func TestAcquire_BadInput_NamesTheField(t *testing.T) {
 	w := newWorld(t, stateful)
 	for body, want := range map[string]string{

@@ -57,10 +57,9 @@ func TestMetrics_LeaveOutTheTimeInAPool(t *testing.T) {
 
 func TestMetrics_ThatAreNotAvailable_SayWhy(t *testing.T) {
 	for want, change := range map[string]func(*world){
-		`^501 .*Reason:.Unsupported.*create a new one`: func(*world) {},
-		`^409 .*Reason:.Suspended.`:                    func(w *world) { w.found.State = v1alpha1.StateSuspended },
-		`^503 .*Reason:.NotReady.`:                     func(w *world) { w.found.State = v1alpha1.StateStarting },
-		`^409 .*Reason:.NoToolServer.`:                 func(w *world) { w.found.ToolPort = "" },
+		`^409 .*Reason:.Suspended.`:    func(w *world) { w.found.State = v1alpha1.StateSuspended },
+		`^503 .*Reason:.NotReady.`:     func(w *world) { w.found.State = v1alpha1.StateStarting },
+		`^409 .*Reason:.NoToolServer.`: func(w *world) { w.found.ToolPort = "" },
 		`^503 .*Reason:.Unreachable.`: func(w *world) {
 			w.refusals["touch"] = apierrors.NewNotFound(schema.GroupResource{Resource: "sandboxclaims"}, "claim")
 		},

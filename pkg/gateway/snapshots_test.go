@@ -103,41 +103,30 @@ func TestSnapshotRoutes_BadInput_IsNamed(t *testing.T) {
 	assert.Empty(t, w.heard())
 }
 
-func TestSnapshotRoutes_OnlyAServerWithoutThem_IsUnsupported(t *testing.T) {
+func TestSnapshotRoutes_AreRetriedOnlyWhileTheServerRestarts(t *testing.T) {
 	resource := v1alpha1.Resource("any")
 	notServed := apierrors.NewGenericServerResponse(http.StatusNotFound, http.MethodPost, resource, "", "", 0, false)
 	forbidden := apierrors.NewForbidden(resource, "", assert.AnError)
-	earlier := []metav1.APIResource{{Name: "sandboxclaims/acquire"}}
-	current := []metav1.APIResource{{Name: "sandboxclaims/snapshot"}, {Name: "sandboxsnapshots/remove"}}
 	for name, tc := range map[string]struct {
 		refusal *apierrors.StatusError
-		served  []metav1.APIResource
 		want    string
 		retried bool
 	}{
-		"an earlier release":             {refusal: notServed, served: earlier, want: `^501 .*Unsupported.*upgrade`},
-		"the role of an earlier one":     {refusal: forbidden, served: earlier, want: `^501 .*Unsupported.*upgrade`},
-		"a caller without permission":    {refusal: forbidden, served: current, want: `^403 `},
-		"a server that is restarting":    {refusal: notServed, want: `^503 .*NotReady`, retried: true},
-		"a server that has just started": {refusal: notServed, served: current, want: `^503 .*NotReady`, retried: true},
+		"a caller without permission": {refusal: forbidden, want: `^403 `},
+		"a server that is restarting": {refusal: notServed, want: `^503 .*NotReady`, retried: true},
 	} {
 		for subresource, url := range map[string]string{"snapshot": takeURL, "remove": deleteURL} {
 			w := newSnapshotWorld(t)
 			w.refusals[subresource] = tc.refusal
-			w.served = tc.served
 			assert.Regexp(t, tc.want, w.send(http.MethodPost, url, "{}"), name)
 			assert.Equal(t, tc.retried, strings.Count(w.heard(), subresource+"  {") > 1, name)
 		}
 	}
 }
 
-func TestAcquire_Fork_IsPassedOn_AndNeedsItsSnapshotConfirmed(t *testing.T) {
+func TestAcquire_Fork_IsPassedOn_AndItsSnapshotIsConfirmed(t *testing.T) {
 	const body = `{"settings": {"snapshot": "snap-1"}, "fork": true}`
 	w := newWorld(t, stateful)
-	assert.Regexp(t, `^501 .*Unsupported.*settings.snapshot`, w.acquire(body))
-	assert.Regexp(t, `release .*"now":true`, w.heard())
-
-	w = newWorld(t, stateful)
 	w.confirmed = &v1alpha1.SandboxSettings{Snapshot: "snap-1"}
 	assert.Regexp(t, `^200 .*"settings":{"snapshot":"snap-1"}`, w.acquire(body))
 	assert.Contains(t, w.heard(), `"fork":true`)

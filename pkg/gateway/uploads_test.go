@@ -12,12 +12,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestUpload_WithMetadata_ToAnOlderToolServer_IsRefused(t *testing.T) {
-	older := http.NewServeMux()
-	older.HandleFunc("POST /files", func(out http.ResponseWriter, _ *http.Request) { fmt.Fprint(out, "written") })
-	w := streamsWorld(t, older.ServeHTTP)
-	assert.Regexp(t, "^200 .*written$", w.send(http.MethodPost, "/files?path=a", "a", "X-Access-Token", sandboxToken))
-	assert.Regexp(t, "^400 .*nothing was written: leave the metadata out",
+func TestUpload_PassesItsMetadataOn(t *testing.T) {
+	w := streamsWorld(t, func(out http.ResponseWriter, r *http.Request) {
+		fmt.Fprint(out, r.URL.Path, " ", r.Header.Get("X-Metadata-Key"))
+	})
+	assert.Regexp(t, "^200 .*/files value$",
 		w.send(http.MethodPost, "/files?path=a", "a", "X-Access-Token", sandboxToken, "X-Metadata-Key", "value"))
 }
 

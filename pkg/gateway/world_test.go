@@ -62,7 +62,6 @@ type world struct {
 	confirmed    *v1alpha1.SandboxSettings
 	heldAcquires chan<- struct{}      // see holdAcquires
 	found        v1alpha1.SandboxInfo // by a search
-	served       []metav1.APIResource // by discovery
 	snapshot     playedSnapshot
 	refusals     map[string]*apierrors.StatusError // by subresource
 	asked        []string                          // each a subresource, its delegation token and its body
@@ -134,9 +133,6 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	defer w.mu.Unlock()
 	if w.refusesGateway {
 		out.WriteHeader(http.StatusUnauthorized)
-	}
-	if w.refusesGateway || r.Method == http.MethodGet { // discovery
-		_ = json.NewEncoder(out).Encode(metav1.APIResourceList{APIResources: w.served})
 		return
 	}
 	if !w.anyToken {

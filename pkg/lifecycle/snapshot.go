@@ -157,11 +157,6 @@ type Transfer struct {
 	StartedAt       time.Time
 	// Warning is a sentence that names what the snapshot lacks; empty if it lacks nothing.
 	Warning string
-
-	// Deprecated: The server no longer sets Steps.
-	Steps snapshotapi.BuildState
-	// Deprecated: The server no longer sets Original.
-	Original string
 }
 
 // TransferFailure has a reason of the API and its message.

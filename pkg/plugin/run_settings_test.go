@@ -41,13 +41,3 @@ func TestRun_BadSettings_AreNamed(t *testing.T) {
 		assert.Empty(t, w.calls())
 	}
 }
-
-func TestRun_TheServerDoesNotConfirmASetting_RunsNothing_AndReleases(t *testing.T) {
-	w := newWorld(t)
-	w.isOlder = true
-	code, said := w.run("run --no-network -- true")
-	assert.Equal(t, 1, code)
-	assert.Contains(t, said, "noNetwork")
-	assert.NotContains(t, w.calls(), "kubectl")
-	assert.Contains(t, w.calls(), "release my-agent-")
-}

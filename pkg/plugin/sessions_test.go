@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -15,7 +14,7 @@ import (
 func TestCommands_KnowSessions_AndWorkWithoutThem(t *testing.T) {
 	const claims, sessions = "sandboxclaims.sandbox.omnia", "agentsessions.sandbox.omnia"
 	refused := apierrors.NewForbidden(schema.GroupResource{}, "", errors.New("no"))
-	noRights, oldServer := map[string]error{"AgentSession": refused}, map[string]error{"AgentSession": &apimeta.NoKindMatchError{}}
+	noRights := map[string]error{"AgentSession": refused}
 	onlySessions := map[string]error{"SandboxClaim": refused, "Sandbox": refused}
 	for _, tt := range []struct {
 		line        string
@@ -24,7 +23,6 @@ func TestCommands_KnowSessions_AndWorkWithoutThem(t *testing.T) {
 	}{
 		{"ls", nil, "kubectl get " + claims + "; kubectl get " + sessions, "^\n$"},
 		{"ls", noRights, "kubectl get " + claims, "^$"},
-		{"ls", oldServer, "kubectl get " + claims, "^$"},
 		{"ls -o wide", onlySessions, "kubectl get --output=wide " + sessions, "^$"},
 		{"ls -o name", nil, "kubectl get --output=name " + claims, "^$"},
 		{"ls -w", nil, "kubectl get --watch=true " + claims, "^$"},
@@ -32,7 +30,6 @@ func TestCommands_KnowSessions_AndWorkWithoutThem(t *testing.T) {
 		{"why fix", nil, "", `(?s)^Running.*Pod: +run-0`},
 		{"why fix", onlySessions, "", "some facts are left out.*\nRunning"},
 		{"why fix", noRights, "", "has no claim fix.*\nforbidden"},
-		{"why fix", oldServer, "", "^error: namespace agents has no claim fix.*\n$"},
 		{"why a", noRights, "", "^Bound"},
 		{"why ags/a", nil, "", "^Pending"},
 		{"logs fix -f", nil, "kubectl logs --container=agent run-0 --follow=true", "^$"},

@@ -77,7 +77,7 @@ func TestWorkspaceCommands(t *testing.T) {
 		"ui --listen 0.0.0.0:0":         {asIs, 1, "", "give a loopback address"},
 		"ui --listen :0":                {asIs, 1, "", "give a loopback address"},
 		"sync a --diff":                 {asIs, 1, "", "add --preview"},
-		"sync old --preview --diff":     {asIs, 1, "sync old {true   []}", "^error: fetching the diff .* too old"},
+		"sync old --preview --diff":     {asIs, 1, "sync old {true   []}", "^error: fetching the diff .* ended without one"},
 		"sync many":                     {func(w *world) { w.promoted.Added = 300 }, 0, "sync many" + plain, "Not listed: 300 more"},
 		"sync same":                     {func(w *world) { w.promoted.Changed = 0 }, 0, "sync same" + plain, "no file had to be changed"},
 		"sync both":                     {ends("Refused", "Conflicts"), 1, "sync both" + plain, `^M  main.go\nerror: .*Refused \(Conflicts\): "a\\nb"\n.*--keep-both`},

@@ -57,7 +57,6 @@ type world struct {
 	interrupt  func()
 	acquired   v1alpha1.SandboxAcquireSpec   // of the last acquire
 	released   []v1alpha1.SandboxReleaseSpec // of all releases
-	isOlder    bool                          // the server confirms no setting
 	promoted   v1alpha1.ProjectVersionStatus // the answer of sync, undo and retry
 	unready    []v1alpha1.SnapshotInfo       // the first answers of snapshot
 
@@ -188,9 +187,6 @@ func (w *world) Acquire(
 	w.mu.Lock()
 	w.acquired = body.Spec
 	w.mu.Unlock()
-	if !w.isOlder {
-		body.Status.Settings = body.Spec.Settings.ToConfirm()
-	}
 	args := []string{body.Spec.AgentRuntime, body.Spec.Handle}
 	if declared := body.Spec.Declaration; declared != nil {
 		args = append(args, declared.Mounts[0].Role+"="+declared.Mounts[0].ID)

@@ -49,8 +49,8 @@ func NewTransport(next http.RoundTripper, clock clock.Clock) *Transport {
 	return &Transport{next: next, clock: clock, waiting: map[string][]*renewal{}}
 }
 
-// RoundTrip sends a request by itself unless its context is from MayDelay. It does so too if the batch has failed, for
-// example because the server is of an earlier release. A renewal is safe to repeat.
+// RoundTrip sends a request by itself unless its context is from MayDelay. It does so too if the batch has failed,
+// because a renewal is safe to repeat.
 func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.Context().Value(delayKey{}) == nil || r.Method != http.MethodPost || r.GetBody == nil {
 		return t.next.RoundTrip(r)

@@ -23,8 +23,6 @@ const (
 )
 
 var (
-	// ErrTooOld means that a tool server does not have the route.
-	ErrTooOld = errors.New("the sandbox was started before the last upgrade, and reports no metrics: create a new one")
 	// ErrBusy means that a tool server has reached its limit of open requests.
 	ErrBusy = errors.New("the sandbox has too many open streams and requests: close some")
 	// ErrInvalid means that a sandbox has answered with something else.
@@ -64,8 +62,6 @@ func Read(ctx context.Context, toolServer http.RoundTripper, history bool) ([]Sa
 	switch answer.StatusCode {
 	case http.StatusOK:
 		return decode(io.LimitReader(answer.Body, maxBytes))
-	case http.StatusNotFound:
-		return nil, ErrTooOld
 	case http.StatusTooManyRequests:
 		return nil, ErrBusy
 	}
@@ -85,7 +81,7 @@ func decode(body io.Reader) ([]Sample, error) {
 		if len(samples) == MaxSamples || decoder.Decode(&s) != nil || !s.valid() {
 			return nil, ErrInvalid
 		}
-		s.Time = s.Time.UTC().Truncate(time.Second) // Python before 3.11 cannot parse every fraction
+		s.Time = s.Time.UTC().Truncate(time.Second)
 		samples = append(samples, s)
 	}
 	if end, _ := decoder.Token(); end != json.Delim(']') || len(samples) == 0 {

@@ -30,11 +30,6 @@ func TestRead_KeepsZeroApartFromUnknown_AndIgnoresNewFields(t *testing.T) {
 	assert.Equal(t, []Sample{want}, samples)
 }
 
-func TestRead_FromAnOlderToolServer_SaysSo(t *testing.T) {
-	_, err := Read(t.Context(), answer{404, "404 page not found"}, false)
-	assert.ErrorIs(t, err, ErrTooOld)
-}
-
 func TestRead_RefusesWhatNoToolServerSends(t *testing.T) {
 	for name, sent := range map[string]answer{
 		"a redirect":      {307, `[{` + at + `}]`},

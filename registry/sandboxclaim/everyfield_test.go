@@ -221,7 +221,7 @@ func TestClaimSettings_HoldNoVariables_AndOnlyAcquireWritesThem(t *testing.T) {
 			nil, rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{})
 		return err
 	}
-	require.NoError(t, update(nil), "a client of an earlier release does not send the field")
+	require.NoError(t, update(nil), "an update may leave the field out")
 	assert.Equal(t, stored, w.get(shellClaim).Spec.Settings)
 	require.ErrorContains(t, update(&sandbox.SandboxSettings{}), "is immutable")
 

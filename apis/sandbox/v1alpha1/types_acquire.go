@@ -279,8 +279,7 @@ type SandboxAcquireStatus struct {
 	// +optional
 	Mount *SandboxMount `json:"mount,omitempty"`
 	// settings confirms the claim's image, cpu, memory, disk, sharedMemory, noNetwork, snapshot, group, volumes, gpus,
-	// project and current hosts, if it has any. An earlier release ignores these settings, so do not use a sandbox whose
-	// response lacks one that you asked for.
+	// project and current hosts, if it has any.
 	// +optional
 	Settings *SandboxSettings `json:"settings,omitempty"`
 	// created is true when this call created the claim.

@@ -309,11 +309,6 @@ func (in DeclaredSandbox) OpenAPIModelName() string {
 }
 
 // OpenAPIModelName returns the OpenAPI model name for this type.
-func (in DeploymentRecord) OpenAPIModelName() string {
-	return "omnia.sandbox.v1alpha1.DeploymentRecord"
-}
-
-// OpenAPIModelName returns the OpenAPI model name for this type.
 func (in Disruption) OpenAPIModelName() string {
 	return "omnia.sandbox.v1alpha1.Disruption"
 }

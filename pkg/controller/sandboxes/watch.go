@@ -74,9 +74,6 @@ func Add(ctx context.Context, to setup.Clusters, egress *proxies.Reconciler, fou
 	if err != nil {
 		return fmt.Errorf("building the controller of Sandboxes: %w", err)
 	}
-	if err := to.Manager.Add(logDeployments(to.Host)); err != nil {
-		return fmt.Errorf("adding the search for sandboxes of an earlier version: %w", err)
-	}
 	return nil
 }
 

@@ -18,7 +18,7 @@ func (a Runtime) StartBuild(ctx context.Context, id string, spec v1alpha1.BuildS
 	options metav1.CreateOptions) (v1alpha1.BuildInfo, error) {
 	spec.AgentRuntime = a.Route.Runtime
 	var answer *v1alpha1.BuildStart
-	err := a.retryIfServed(ctx, "sandboxbuilds/start", func() (err error) {
+	err := a.retry(ctx, func() (err error) {
 		answer, err = a.API.SandboxBuilds(a.Route.Namespace).Start(ctx, id, &v1alpha1.BuildStart{Spec: spec}, options)
 		return err
 	})
@@ -32,7 +32,7 @@ func (a Runtime) StartBuild(ctx context.Context, id string, spec v1alpha1.BuildS
 func (a Runtime) BuildProgress(ctx context.Context, id string, logOffset int32) (v1alpha1.BuildInfo, error) {
 	body := &v1alpha1.BuildProgress{Spec: v1alpha1.BuildProgressSpec{AgentRuntime: a.Route.Runtime, LogOffset: logOffset}}
 	var answer *v1alpha1.BuildProgress
-	err := a.retryIfServed(ctx, "sandboxbuilds/progress", func() (err error) {
+	err := a.retry(ctx, func() (err error) {
 		answer, err = a.API.SandboxBuilds(a.Route.Namespace).Progress(ctx, id, body, metav1.CreateOptions{})
 		return err
 	})
@@ -55,7 +55,7 @@ func (a Runtime) AwaitBuild(ctx context.Context, spec v1alpha1.BuildStartSpec) (
 // FindUpload reports whether the runtime has the files with this hash, and returns a token with which to upload them.
 func (a Runtime) FindUpload(ctx context.Context, hash string) (snapshotapi.Upload, error) {
 	var found snapshotapi.Upload
-	err := a.retryIfServed(ctx, "sandboxbuilds/proxy", func() (err error) {
+	err := a.retry(ctx, func() (err error) {
 		found, err = a.client().FindUpload(ctx, a.Route.Runtime, hash)
 		return err
 	})

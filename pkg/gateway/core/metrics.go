@@ -29,8 +29,6 @@ func (a Runtime) Metrics(ctx context.Context, info *v1alpha1.SandboxInfo,
 	}
 	samples, err := a.readMetrics(ctx, info, history)
 	switch {
-	case errors.Is(err, sandboxmetrics.ErrTooOld):
-		return nil, Refuse(ReasonUnsupported, "%v", err)
 	case errors.Is(err, sandboxmetrics.ErrBusy):
 		return nil, Refuse(metav1.StatusReasonTooManyRequests, "%v", err)
 	case errors.Is(err, sandboxmetrics.ErrInvalid):

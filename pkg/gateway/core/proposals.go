@@ -17,7 +17,7 @@ func (a Runtime) Propose(ctx context.Context, info *v1alpha1.SandboxInfo,
 	}
 	spec.UID = info.ClaimUID
 	var answer *v1alpha1.SandboxSync
-	err := a.retryIfServed(ctx, "sandboxclaims/propose", func() (err error) {
+	err := a.retry(ctx, func() (err error) {
 		answer, err = a.API.SandboxClaims(a.Route.Namespace).Propose(ctx, info.ClaimName,
 			&v1alpha1.SandboxSync{Spec: spec}, metav1.CreateOptions{})
 		return err
@@ -31,7 +31,7 @@ func (a Runtime) Propose(ctx context.Context, info *v1alpha1.SandboxInfo,
 // Outcome returns what has become of the changes of a version so far.
 func (a Runtime) Outcome(ctx context.Context, version string) (v1alpha1.SandboxSyncStatus, error) {
 	var answer *v1alpha1.SandboxSync
-	err := a.retryIfServed(ctx, "projectversions/outcome", func() (err error) {
+	err := a.retry(ctx, func() (err error) {
 		answer, err = a.API.ProjectVersions(a.Route.Namespace).Outcome(ctx, version,
 			&v1alpha1.SandboxSync{}, metav1.CreateOptions{})
 		return err

@@ -101,9 +101,7 @@ func ByProxy(config *rest.Config) (func(*sandboxclient.Sandbox, string) http.Rou
 				return nil, fmt.Errorf("the path %.100q leads out of the sandbox", r.URL.Path)
 			}
 			r = r.Clone(r.Context())
-			// Only a call's own acquire and touches count as use. Earlier servers know only the second header.
-			r.Header.Set(v1alpha1.PassiveHeader, "true")
-			r.Header.Set(v1alpha1.KeepReleaseHeader, "true")
+			r.Header.Set(v1alpha1.PassiveHeader, "true") // only a call's own acquire and touches count as use
 			r.Host, r.URL = "", &url.URL{Scheme: server.Scheme, Host: server.Host, Path: proxy + "/" + strings.TrimPrefix(r.URL.Path, "/"), RawQuery: r.URL.RawQuery}
 			transport := plain
 			if r.Header.Get("Upgrade") != "" {

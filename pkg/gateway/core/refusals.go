@@ -29,8 +29,6 @@ const (
 	ReasonInterrupted metav1.StatusReason = "Interrupted"
 	// ReasonPreviewsDisabled says that the gateway has no domain for previews.
 	ReasonPreviewsDisabled metav1.StatusReason = "PreviewsDisabled"
-	// ReasonUnsupported says that the sandbox's tool server, or the API server, is too old for the call.
-	ReasonUnsupported metav1.StatusReason = "Unsupported"
 	// ReasonSnapshotFailed says that a snapshot ended in the phase Failed. The sandbox is unchanged.
 	ReasonSnapshotFailed metav1.StatusReason = "SnapshotFailed"
 	// ReasonLost says that the sandbox has lost files which the caller assumes. The call has not run.
@@ -68,9 +66,6 @@ func Classify(err error) *Refusal {
 	}
 	if waiting, ok := errors.AsType[*sandboxclient.NotReadyError](err); ok {
 		return Refuse(ReasonNotReady, "the sandbox is not ready yet (%s); call again", whyNotReady(waiting))
-	}
-	if _, ok := errors.AsType[*sandboxclient.UnconfirmedError](err); ok {
-		return Refuse(ReasonUnsupported, "%v", err)
 	}
 	if _, ok := errors.AsType[*sandboxclient.MountChangedError](err); ok {
 		return Refuse(v1alpha1.StatusReasonDeclarationMismatch, "%v", err)

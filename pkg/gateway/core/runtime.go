@@ -74,7 +74,7 @@ func (a Runtime) acquire(ctx context.Context, spec v1alpha1.SandboxAcquireSpec, 
 }
 
 // Plan returns the sandbox that an acquire would create, or its refusal. It returns nil if the session has a sandbox,
-// the class does not exist, or the server is too old.
+// or the class does not exist.
 func (a Runtime) Plan(ctx context.Context, spec v1alpha1.SandboxAcquireSpec) (*v1alpha1.SandboxPlan, error) {
 	spec.AgentRuntime = a.Route.Runtime
 	spec.WaitSeconds = new(int32(0))
@@ -158,7 +158,7 @@ func (a Runtime) Touch(ctx context.Context, info *v1alpha1.SandboxInfo,
 // SetHosts replaces a sandbox's list of hosts, and returns once that is in force.
 func (a Runtime) SetHosts(ctx context.Context, info *v1alpha1.SandboxInfo, list v1alpha1.AllowedHosts) error {
 	body := &v1alpha1.SandboxHosts{Spec: v1alpha1.SandboxHostsSpec{AllowedHosts: list, UID: info.ClaimUID}}
-	return a.retryIfServed(ctx, "sandboxclaims/hosts", func() error {
+	return a.retry(ctx, func() error {
 		_, err := a.API.SandboxClaims(a.Route.Namespace).SetHosts(ctx, info.ClaimName, body, metav1.CreateOptions{})
 		return err
 	})

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
-	"slices"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -33,7 +31,7 @@ func (a Runtime) Snapshot(ctx context.Context, info *v1alpha1.SandboxInfo,
 	}
 	spec.UID = info.ClaimUID
 	var answer *v1alpha1.SnapshotTake
-	err := a.retryIfServed(ctx, "sandboxclaims/snapshot", func() (err error) {
+	err := a.retry(ctx, func() (err error) {
 		answer, err = a.API.SandboxClaims(a.Route.Namespace).Snapshot(ctx, info.ClaimName,
 			&v1alpha1.SnapshotTake{Spec: spec}, metav1.CreateOptions{})
 		return err
@@ -108,7 +106,7 @@ func (a Runtime) SearchSnapshots(ctx context.Context,
 	spec v1alpha1.SnapshotSearchSpec) (v1alpha1.SnapshotSearchStatus, error) {
 	spec.AgentRuntime = a.Route.Runtime
 	var answer *v1alpha1.SnapshotSearch
-	err := a.retryIfServed(ctx, "sandboxsnapshots/search", func() (err error) {
+	err := a.retry(ctx, func() (err error) {
 		answer, err = a.API.SandboxSnapshots(a.Route.Namespace).Search(ctx, v1alpha1.AnyClaim,
 			&v1alpha1.SnapshotSearch{Spec: spec}, metav1.CreateOptions{})
 		return err
@@ -123,7 +121,7 @@ func (a Runtime) SearchSnapshots(ctx context.Context,
 func (a Runtime) DeleteSnapshot(ctx context.Context, snapshot string) (bool, error) {
 	spec := v1alpha1.SnapshotRemoveSpec{AgentRuntime: a.Route.Runtime, Snapshot: snapshot}
 	var answer *v1alpha1.SnapshotRemove
-	err := a.retryIfServed(ctx, "sandboxsnapshots/remove", func() (err error) {
+	err := a.retry(ctx, func() (err error) {
 		answer, err = a.API.SandboxSnapshots(a.Route.Namespace).Remove(ctx, v1alpha1.AnyClaim,
 			&v1alpha1.SnapshotRemove{Spec: spec}, metav1.CreateOptions{})
 		return err
@@ -132,30 +130,4 @@ func (a Runtime) DeleteSnapshot(ctx context.Context, snapshot string) (bool, err
 		return false, err
 	}
 	return answer.Status.Deleted, nil
-}
-
-// retryIfServed is retry for a subresource that earlier releases lack. Their 404 looks like the aggregator's while the
-// server restarts, and their roles forbid the call, so only discovery tells the cases apart.
-func (g *Gateway) retryIfServed(ctx context.Context, subresource string, call func() error) error {
-	var unsupported error
-	err := g.retry(ctx, func() error {
-		err := call()
-		if (apierrors.IsNotFound(err) || apierrors.IsForbidden(err)) && g.lacks(ctx, subresource) {
-			unsupported = Refuse(ReasonUnsupported,
-				"the server is of an earlier release, which has no %s: upgrade all its replicas", subresource)
-			return nil
-		}
-		return err
-	})
-	return cmp.Or(unsupported, err)
-}
-
-// lacks reports whether the server answers discovery, and does not list this subresource.
-func (g *Gateway) lacks(ctx context.Context, subresource string) bool {
-	body, err := g.API.RESTClient().Get().SetHeader("Accept", "application/json").MaxRetries(0).DoRaw(ctx)
-	var served metav1.APIResourceList
-	if err != nil || json.Unmarshal(body, &served) != nil || len(served.APIResources) == 0 {
-		return false
-	}
-	return !slices.ContainsFunc(served.APIResources, func(r metav1.APIResource) bool { return r.Name == subresource })
 }

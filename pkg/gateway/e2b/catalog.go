@@ -105,7 +105,7 @@ func (x exchange) templates() ([]templateInfo, error) {
 		}
 	}
 	slices.SortFunc(all, func(a, b templateInfo) int { return cmp.Compare(a.TemplateID, b.TemplateID) })
-	return all, cmp.Or(registryErr, ignoreNoSnapshots(snapshotsErr))
+	return all, cmp.Or(registryErr, ignoreForbidden(snapshotsErr))
 }
 
 func (x exchange) listTemplates() error {
@@ -158,5 +158,5 @@ func (x exchange) templateExists(alias string) (bool, error) {
 		return snapshot != nil, err
 	}
 	tags, err := x.taggedAs(alias)
-	return len(tags) > 0, ignoreNoSnapshots(err)
+	return len(tags) > 0, ignoreForbidden(err)
 }

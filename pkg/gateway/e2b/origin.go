@@ -85,7 +85,7 @@ func (x exchange) originsFor(reference string) (origins []string, _ error) {
 			origins = append(origins, snapshot.ID, snapshot.BuildID)
 		}
 	}
-	return origins, ignoreNoSnapshots(err)
+	return origins, ignoreForbidden(err)
 }
 
 // searchWhere applies a filter that the server does not have. It fills the page, because many programs read only one.

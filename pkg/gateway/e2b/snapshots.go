@@ -174,14 +174,14 @@ func (x exchange) resultOf(buildID string) (*v1alpha1.SnapshotInfo, error) {
 func (x exchange) searchSnapshot(name string) (*v1alpha1.SnapshotInfo, error) {
 	page, err := x.runtime.SearchSnapshots(x.r.Context(), v1alpha1.SnapshotSearchSpec{Snapshot: name})
 	if err != nil || len(page.Items) == 0 {
-		return nil, ignoreNoSnapshots(err)
+		return nil, ignoreForbidden(err)
 	}
 	return &page.Items[0], nil
 }
 
-// ignoreNoSnapshots drops the error of an earlier release, which has no snapshots, or of a Role written for it.
-func ignoreNoSnapshots(err error) error {
-	if err == nil || core.Classify(err).Reason == core.ReasonUnsupported || apierrors.IsForbidden(err) {
+// ignoreForbidden lets a caller whose Role does not allow snapshots use the calls that only look for one.
+func ignoreForbidden(err error) error {
+	if apierrors.IsForbidden(err) {
 		return nil
 	}
 	return err

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 )
 
 const snapshotRoute = "POST " + sandboxURL + "/snapshots"
@@ -181,7 +180,6 @@ func TestCreate_UnknownTemplate_Is404UnlessTheSearchFails(t *testing.T) {
 		want int
 	}{
 		{nil, http.StatusNotFound},
-		{core.Refuse(core.ReasonUnsupported, "an earlier release"), http.StatusNotFound},
 		{assert.AnError, http.StatusServiceUnavailable},
 	} {
 		f := newFixture(t)

@@ -31,7 +31,6 @@ var statuses = map[metav1.StatusReason][E2B + 1]int{
 	core.ReasonNotReady:                  {Native: http.StatusServiceUnavailable, E2B: http.StatusGatewayTimeout},
 	core.ReasonUnreachable:               {Native: http.StatusServiceUnavailable},
 	core.ReasonInterrupted:               {Native: http.StatusBadGateway},
-	core.ReasonUnsupported:               {Native: http.StatusNotImplemented},
 	core.ReasonSnapshotFailed:            {Native: http.StatusInternalServerError},
 	core.ReasonLost:                      {Native: http.StatusGone},
 	core.ReasonCancelled:                 {E2B: http.StatusServiceUnavailable},

@@ -36,7 +36,6 @@ func TestExplain_GivesEachGroupOfRoutesItsStatus(t *testing.T) {
 		{ofServer(404, "SnapshotNotFound"), "SnapshotNotFound", 404, 404, 404},
 		{ofServer(422, "SnapshotsUnavailable"), "SnapshotsUnavailable", 422, 422, 400},
 		{core.Refuse("SnapshotFailed", "full"), "SnapshotFailed", 500, 500, 500},
-		{&sandboxclient.UnconfirmedError{}, "Unsupported", 501, 501, 501},
 		{ofServer(500, ""), "InternalError", 500, 500, 500},
 		{&sandboxclient.NotReadyError{Last: ofServer(429, "TooManyRequests")}, "NotReady", 503, 503, 504},
 		{&sandboxclient.MountChangedError{}, "DeclarationMismatch", 409, 409, 409},

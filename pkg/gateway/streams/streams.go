@@ -188,7 +188,7 @@ func (h *Handler) forward(w http.ResponseWriter, r *http.Request, s *stream, c *
 
 // send returns the tool server's answer, if that may be passed on.
 func send(s *stream, c *core.Call, r *http.Request) (*http.Response, error) {
-	request := withMetadata(requestToFront(r, c.Route), r.Header)
+	request := requestToFront(r, c.Route)
 	ctx := s.ctx
 	if assumesFiles(r) {
 		ctx = core.GuardFiles(ctx, r)
@@ -199,11 +199,6 @@ func send(s *stream, c *core.Call, r *http.Request) (*http.Response, error) {
 	}
 	if err != nil {
 		return nil, err
-	}
-	if lacksMetadata(request, answer) {
-		_ = answer.Body.Close()
-		s.drainChunks(r)
-		return nil, errNoMetadata
 	}
 	if status := answer.StatusCode; status < http.StatusOK || status/100 == 3 {
 		_ = answer.Body.Close() // E2B's SDKs would follow a redirect with their token
@@ -256,6 +251,13 @@ func requestToFront(r *http.Request, route core.Route) *http.Request {
 	if id := r.Header.Get(e2bSandboxHeader); id != "" { // serveStream has compared it with the token
 		header.Set(e2bSandboxHeader, id)
 		header.Set(e2bTemplateHeader, route.Sandbox)
+	}
+	if r.Method == http.MethodPost && r.URL.Path == "/files" {
+		for name, values := range r.Header {
+			if strings.HasPrefix(name, "X-Metadata-") {
+				header[name] = values
+			}
+		}
 	}
 	return &http.Request{
 		Method: r.Method, URL: &url.URL{Scheme: "http", Host: "sandbox", Path: r.URL.Path, RawQuery: query.Encode()},

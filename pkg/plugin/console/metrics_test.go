@@ -60,8 +60,6 @@ func TestMetrics_ThatCannotBeShown_SayWhy(t *testing.T) {
 	assert.Equal(t, `<p class="muted">To see its use of CPU, memory and disk, you need the right create on `+
 		`sandboxclaims/proxy.</p>`, measured{}.panel(t, v1alpha1.PhaseBound))
 	assert.Contains(t, measured{allowed: true}.panel(t, v1alpha1.PhasePending), "not running")
-	older := measured{allowed: true, status: http.StatusNotFound}
-	assert.Contains(t, older.panel(t, v1alpha1.PhaseBound), "before the last upgrade")
 	hostile := measured{allowed: true, status: http.StatusOK, body: `[{"time": "<img>"}]`}
 	assert.Equal(t, `<p class="problem">the sandbox did not answer with valid metrics</p>`,
 		hostile.panel(t, v1alpha1.PhaseBound))

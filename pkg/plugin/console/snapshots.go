@@ -5,8 +5,6 @@ import (
 	"net/http"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -30,10 +28,6 @@ func (c *Console) snapshotList(r *http.Request) (view, error) {
 		origins[claim.UID] = pathOf("sandboxes", claim)
 	}
 	snapshots, problem := c.snapshots.all(r.Context())
-	err := c.snapshots.lastError()
-	if (apimeta.IsNoMatchError(err) || apierrors.IsNotFound(err)) && c.connection() == "live" {
-		problem = "This server is too old for snapshots. Upgrade it to use them."
-	}
 	now := c.Clock.Now()
 	for _, snapshot := range snapshots {
 		shown := snapshotRow(snapshot, now)

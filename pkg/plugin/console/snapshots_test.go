@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -35,20 +34,14 @@ func TestSnapshots_AreListed_AndLinkToOriginsThatExist(t *testing.T) {
 }
 
 func TestSnapshots_CannotBeListed_ThePageSaysWhy_AndTheRestWorks(t *testing.T) {
-	resource := v1alpha1.Resource("sandboxsnapshots")
-	for want, err := range map[string]error{
-		"You lack the right to list sandboxsnapshots": apierrors.NewForbidden(resource, "", errors.New("no")),
-		"This server is too old for snapshots":        &apimeta.NoKindMatchError{},
-	} {
-		c := newConsole(t, func(list client.ObjectList) error {
-			if _, ok := list.(*v1alpha1.SandboxSnapshotList); ok {
-				return err
-			}
-			return nil
-		}, claimIn("Bound", "the-claim", ""))
-		assert.Contains(t, c.text("snapshots"), want)
-		assert.Contains(t, c.text("sandboxes"), "the-claim")
-		assert.NotContains(t, c.text(""), `class="problem"`)
-		assert.Equal(t, "live", c.connection())
-	}
+	c := newConsole(t, func(list client.ObjectList) error {
+		if _, ok := list.(*v1alpha1.SandboxSnapshotList); ok {
+			return apierrors.NewForbidden(v1alpha1.Resource("sandboxsnapshots"), "", errors.New("no"))
+		}
+		return nil
+	}, claimIn("Bound", "the-claim", ""))
+	assert.Contains(t, c.text("snapshots"), "You lack the right to list sandboxsnapshots")
+	assert.Contains(t, c.text("sandboxes"), "the-claim")
+	assert.NotContains(t, c.text(""), `class="problem"`)
+	assert.Equal(t, "live", c.connection())
 }

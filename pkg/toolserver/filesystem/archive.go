@@ -145,7 +145,7 @@ func (f *Files) Unpack(from io.Reader, folder string) error {
 		case filepath.Clean(header.Name) == "." && header.Typeflag != tar.TypeDir:
 			return refuse("%.200q in the archive is not a folder: give the entry a name", header.Name)
 		}
-		if header.ModTime.Unix() == 0 { // older packages send no times
+		if header.ModTime.Unix() == 0 { // the archive has no times
 			header.ModTime = time.Time{}
 		}
 		path := filepath.Join(folder, header.Name)

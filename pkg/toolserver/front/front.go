@@ -101,8 +101,9 @@ func (f *Front) Register(mux *http.ServeMux) {
 	route := func(pattern string, serve http.HandlerFunc) { mux.Handle(pattern, f.refuseOtherBoots(serve)) }
 	route("GET /health", f.health)
 	for pattern, serve := range map[string]handler{
-		"GET /files": f.download, "POST /files": f.upload, "POST /files/with-metadata": f.upload,
-		"GET /archive": f.downloadFolder, "POST /archive": f.uploadFolder,
+		"GET /files": f.download, "POST /files": f.upload,
+		"POST /files/with-metadata": f.upload, // where a gateway of 0.6.0 sends an upload with metadata
+		"GET /archive":              f.downloadFolder, "POST /archive": f.uploadFolder,
 		"POST /execute": f.execute, "GET /contexts": f.listContexts, "POST /contexts": f.createContext,
 		"DELETE /contexts/{id}": f.removeContext, "POST /contexts/{id}/restart": f.restartContext,
 		"GET /metrics": f.samples, tunnelPattern: tunnel,

@@ -89,8 +89,7 @@ func writeOptions(query url.Values) (options filesystem.WriteOptions, _ error) {
 	return options, nil
 }
 
-// upload takes the content of one file, or a multipart form of several. The gateway sends an upload with metadata to
-// a path of its own, so that an older tool server refuses it and does not ignore the metadata.
+// upload takes the content of one file, or a multipart form of several.
 func (f *Front) upload(w http.ResponseWriter, r *http.Request) error {
 	query := r.URL.Query()
 	options, err := writeOptions(query)

@@ -93,30 +93,12 @@ func (strategy) PrepareForUpdate(_ context.Context, obj, old runtime.Object) {
 	claim, before := obj.(*sandbox.SandboxClaim), old.(*sandbox.SandboxClaim)
 	claim.Status = before.Status
 	claim.Generation = before.Generation
-	// A client that does not know these fields must still be able to update the claim.
+	// Only the server sets these fields, so an update may leave them out.
 	claim.Spec.SnapshotRef = cmp.Or(claim.Spec.SnapshotRef, before.Spec.SnapshotRef)
-	claim.Spec.Settings = withNewerSettings(claim.Spec.Settings, before.Spec.Settings)
+	claim.Spec.Settings = cmp.Or(claim.Spec.Settings, before.Spec.Settings)
 	if !apiequality.Semantic.DeepEqual(claim.Spec, before.Spec) {
 		claim.Generation++
 	}
-}
-
-// withNewerSettings restores the settings that a client of an earlier release leaves out.
-func withNewerSettings(sent, stored *sandbox.SandboxSettings) *sandbox.SandboxSettings {
-	if sent == nil || stored == nil {
-		return cmp.Or(sent, stored)
-	}
-	out := *sent
-	out.Snapshot = cmp.Or(out.Snapshot, stored.Snapshot)
-	out.SharedMemory = cmp.Or(out.SharedMemory, stored.SharedMemory)
-	out.Hosts = cmp.Or(out.Hosts, stored.Hosts)
-	out.Group = cmp.Or(out.Group, stored.Group)
-	out.GPUs = cmp.Or(out.GPUs, stored.GPUs)
-	out.Project = cmp.Or(out.Project, stored.Project)
-	if len(out.Volumes) == 0 {
-		out.Volumes = stored.Volumes
-	}
-	return &out
 }
 
 func (strategy) ValidateUpdate(_ context.Context, obj, old runtime.Object) field.ErrorList {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"strings"
 
-	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -16,7 +15,7 @@ import (
 const sessionPrefix = "ags/"
 
 // ClaimOrSession finds a claim of this name, or else an AgentSession. A person may have rights on only one of the
-// kinds, and an older server has no sessions.
+// kinds.
 func ClaimOrSession(ctx context.Context, c *cluster.Client,
 	name string) (*v1alpha1.SandboxClaim, *v1alpha1.AgentSession, error) {
 	session := &v1alpha1.AgentSession{}
@@ -27,14 +26,10 @@ func ClaimOrSession(ctx context.Context, c *cluster.Client,
 	if err == nil {
 		return claim, nil, nil
 	}
-	switch sessionErr := c.Get(ctx, name, session); {
-	case sessionErr == nil:
-		return nil, session, nil
-	case apimeta.IsNoMatchError(sessionErr):
-		return nil, nil, err
-	default:
+	if sessionErr := c.Get(ctx, name, session); sessionErr != nil {
 		return nil, nil, errors.Join(err, sessionErr)
 	}
+	return nil, session, nil
 }
 
 // ClaimAndSessionNames returns the names of the claims and AgentSessions that could be listed.

@@ -67,7 +67,7 @@ func (o *versionOptions) showServerVersion(ctx context.Context) error {
 	fmt.Fprintln(o.Out, "Server Version:", document.Info.Version)
 	network := &corev1.ConfigMap{}
 	key := client.ObjectKey{Namespace: "sandbox-system", Name: v1alpha1.NetworkConfigMap}
-	if c.Objects.Get(ctx, key, network) == nil { // an older server has none
+	if c.Objects.Get(ctx, key, network) == nil { // the user may not be allowed to read it
 		fmt.Fprintln(o.Out, terminal.Escape(network.Data[v1alpha1.NetworkSummaryKey]))
 	}
 	return nil

@@ -72,9 +72,6 @@ func previewLink(ctx context.Context, c *cluster.Client, claim, portText string,
 		return "", err
 	}
 	link := answer.Status.Link
-	if link == nil {
-		return "", errors.New("the server is too old to issue links: upgrade it, or use kubectl sandbox port-forward")
-	}
 	url := cmp.Or(domain.Link(preview.Target{UID: answer.Status.ClaimUID, Port: asked.Port}, link.Token), link.URL)
 	if url == "" {
 		return "", errors.New("this installation has no domain for previews: " +
