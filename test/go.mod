@@ -126,6 +126,8 @@ require (
 	github.com/minio/md5-simd v1.1.2 // indirect
 	github.com/moby/buildkit v0.35.2 // indirect
 	github.com/moby/spdystream v0.5.1 // indirect
+	github.com/moby/sys/atomicwriter v0.3.0 // indirect
+	github.com/moby/sys/sequential v0.8.0 // indirect
 	github.com/modern-go/concurrent v0.0.0-20180306012644-bacd9c7ef1dd // indirect
 	github.com/modern-go/reflect2 v1.0.3-0.20250322232337-35a7c28c31ee // indirect
 	github.com/monochromegane/go-gitignore v0.0.0-20200626010858-205db1a8cc00 // indirect

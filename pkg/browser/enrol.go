@@ -19,6 +19,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	"github.com/altairalabs/omnia-sandboxes/pkg/agentapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/browsersession"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
@@ -112,11 +113,7 @@ func (e *enrolment) openStartPage() error {
 		} else if err == nil {
 			err = errors.New(result.ErrorText)
 		}
-		select {
-		case <-time.After(startPause):
-		case <-e.running.Done():
-		}
-		if e.running.Err() != nil || time.Now().After(patience) {
+		if await.Timer(e.running, time.After(startPause)) != nil || time.Now().After(patience) {
 			return fmt.Errorf("opening the start URL failed after %d attempt(s): %w: check the Connection's hosts and caBundle, and the log of its egress proxy", attempts, err)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	"github.com/altairalabs/omnia-sandboxes/pkg/agentapi"
 )
 
@@ -61,9 +62,7 @@ func Call(ctx context.Context, id agentapi.Identity, method, url string, body []
 		if err == nil || refused && refusal.Code != http.StatusTooManyRequests && refusal.Code != http.StatusServiceUnavailable {
 			return answer, err
 		}
-		select {
-		case <-time.After(retryPause):
-		case <-ctx.Done():
+		if await.Timer(ctx, time.After(retryPause)) != nil {
 			return nil, err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 )
 
@@ -58,12 +59,7 @@ func (g Gate) Await(ctx context.Context) error {
 
 // pauseSince pauses between two tries. The longer they have failed, the longer the pause.
 func pauseSince(ctx context.Context, began time.Time) error {
-	select {
-	case <-time.After(min(max(time.Since(began)/50, spacing), silence/attempts)):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return await.Timer(ctx, time.After(min(max(time.Since(began)/50, spacing), silence/attempts)))
 }
 
 // confirm returns the first verdict, of a second's attempts or of a control. Meanwhile it refuses every other request.

@@ -41,7 +41,7 @@ func (c *Client) Build(ctx context.Context, spec v1alpha1.BuildStartSpec,
 			if info.Phase.Ended() {
 				break
 			}
-			if err := c.sleep(ctx, buildInterval); err != nil {
+			if err := c.wait(ctx, buildInterval); err != nil {
 				return info, err
 			}
 		}

@@ -61,7 +61,7 @@ func (c *Client) UploadContext(ctx context.Context, spec *v1alpha1.BuildStartSpe
 			}
 			err = c.Upload(ctx, spec.AgentRuntime, spec.Dockerfile.Files, io.NewSectionReader(archive, 0, size))
 		}
-		if err == nil || !IsTransient(err) || c.Clock.Now().After(deadline) || c.sleep(ctx, delay.Step()) != nil {
+		if err == nil || !IsTransient(err) || c.Clock.Now().After(deadline) || c.wait(ctx, delay.Step()) != nil {
 			return err
 		}
 	}

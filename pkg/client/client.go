@@ -216,7 +216,7 @@ func (h *Handle) Acquire(ctx context.Context, opts ...AcquireOption) (*Sandbox, 
 		default:
 			return nil, err
 		}
-		if c.sleep(ctx, min(pause, deadline.Sub(c.Clock.Now()))) != nil {
+		if c.wait(ctx, min(pause, deadline.Sub(c.Clock.Now()))) != nil {
 			return nil, c.notReady(ctx, last, began)
 		}
 	}

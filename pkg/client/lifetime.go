@@ -43,7 +43,7 @@ func (s *Sandbox) AwaitSuspension(ctx context.Context) error {
 	var retry retryPolicy
 	answered := c.Clock.Now()
 	for delay := suspensionBackoff; ; {
-		if err := c.sleep(ctx, delay.Step()); err != nil {
+		if err := c.wait(ctx, delay.Step()); err != nil {
 			return fmt.Errorf("stopped waiting for the suspension of sandbox %s, which continues: %w", s.Name, err)
 		}
 		status, err := s.touch(ctx, v1alpha1.SandboxTouchSpec{Suspend: true}, metav1.DryRunAll)
@@ -71,7 +71,7 @@ func (c *Client) List(ctx context.Context, spec v1alpha1.SandboxSearchSpec) ([]v
 	for {
 		page, err := c.claims.Search(ctx, v1alpha1.AnyClaim, &v1alpha1.SandboxSearch{Spec: spec}, metav1.CreateOptions{})
 		if err != nil {
-			if !IsTransient(err) || !c.Clock.Now().Before(deadline) || c.sleep(ctx, pauseAfter(err, &delay)) != nil {
+			if !IsTransient(err) || !c.Clock.Now().Before(deadline) || c.wait(ctx, pauseAfter(err, &delay)) != nil {
 				return nil, err
 			}
 			continue

@@ -64,7 +64,7 @@ func (c *Client) waitAccepting(ctx context.Context, s *Sandbox, ports []string, 
 		}
 		pause := delay.Step()
 		klog.FromContext(ctx).V(2).Info("Sandbox accepts no connection yet; dialling again", "ports", ports, "after", pause, "err", err)
-		if err := c.sleep(ctx, pause); errors.Is(err, context.Canceled) {
+		if err := c.wait(ctx, pause); errors.Is(err, context.Canceled) {
 			return err
 		}
 	}

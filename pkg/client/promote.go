@@ -135,7 +135,7 @@ func (c *Client) follow(ctx context.Context, p *promotion) error {
 		default:
 			return err
 		}
-		_ = c.sleep(ctx, min(pause, deadline.Sub(c.Clock.Now())))
+		_ = c.wait(ctx, min(pause, deadline.Sub(c.Clock.Now())))
 	}
 	return fmt.Errorf("%w; %w", cmp.Or(ctx.Err(), context.DeadlineExceeded), last)
 }

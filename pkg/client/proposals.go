@@ -68,7 +68,7 @@ func (c *Client) AwaitDecision(ctx context.Context, proposal string) (v1alpha1.S
 		default:
 			return v1alpha1.SandboxSyncStatus{}, err
 		}
-		if err := c.sleep(ctx, pause); err != nil {
+		if err := c.wait(ctx, pause); err != nil {
 			return v1alpha1.SandboxSyncStatus{}, err
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 )
 
 const (
@@ -108,17 +109,12 @@ func tlsFailed(err error) bool {
 // cleanupTimeout limits a call that removes what a failed or cancelled call has left.
 const cleanupTimeout = 10 * time.Second
 
-// sleep returns ctx's error if ctx ends first.
-func (c *Client) sleep(ctx context.Context, d time.Duration) error {
+// wait returns ctx's error if ctx ends first.
+func (c *Client) wait(ctx context.Context, d time.Duration) error {
 	if d <= 0 {
 		return ctx.Err()
 	}
-	select {
-	case <-c.Clock.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return await.Timer(ctx, c.Clock.After(d))
 }
 
 // retry repeats a call after the errors that Acquire retries, until the deadline.
@@ -134,7 +130,7 @@ func (c *Client) retry(ctx context.Context, deadline time.Time, call func(contex
 		if err == nil || !policy.allows(err, now) {
 			return err
 		}
-		if c.sleep(ctx, min(pauseAfter(err, &delay), deadline.Sub(now))) != nil || !c.Clock.Now().Before(deadline) {
+		if c.wait(ctx, min(pauseAfter(err, &delay), deadline.Sub(now))) != nil || !c.Clock.Now().Before(deadline) {
 			return fmt.Errorf("%w; the last call failed: %w", cmp.Or(ctx.Err(), context.DeadlineExceeded), err)
 		}
 	}

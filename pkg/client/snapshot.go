@@ -90,7 +90,7 @@ func (t *snapshotTake) follow(ctx context.Context, progress func(v1alpha1.Snapsh
 		if progress != nil {
 			progress(t.last)
 		}
-		_ = c.sleep(ctx, snapshotInterval-c.Clock.Since(sent)) // the loop's condition checks ctx
+		_ = c.wait(ctx, snapshotInterval-c.Clock.Since(sent)) // the loop's condition checks ctx
 	}
 	err := cmp.Or(ctx.Err(), context.DeadlineExceeded)
 	if t.last.ID == "" {

@@ -38,6 +38,7 @@ import (
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
 	"github.com/altairalabs/omnia-sandboxes/internal/fairqueue"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/agentsessions"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/browsersessions"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/builds"
@@ -126,10 +127,7 @@ func Run(ctx context.Context, cfg Config) error {
 			backoff = restartBackoff
 			continue
 		}
-		select {
-		case <-time.After(backoff.Step()):
-		case <-ctx.Done():
-		}
+		_ = await.Timer(ctx, time.After(backoff.Step())) // the loop's condition checks ctx
 	}
 	return nil
 }

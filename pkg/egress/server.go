@@ -17,6 +17,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 )
@@ -106,11 +107,8 @@ func (s *Server) untilAnswered(ctx context.Context, method, path string, body []
 		if failures%int(time.Minute/retryPause) == 0 {
 			s.log.Error("Asking the sandbox server", "err", err)
 		}
-		s.client.CloseIdleConnections() // another replica may answer
-		select {
-		case <-time.After(retryPause):
-		case <-ctx.Done():
-		}
+		s.client.CloseIdleConnections()              // another replica may answer
+		_ = await.Timer(ctx, time.After(retryPause)) // the loop's condition checks ctx
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"path"
 
+	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/client-go/rest"
@@ -41,7 +42,7 @@ func init() {
 func (t *Term) Client(config *rest.Config, cluster string) *rest.Config {
 	config = rest.CopyConfig(config)
 	config.Wrap(func(next http.RoundTripper) http.RoundTripper {
-		return roundTripper(func(r *http.Request) (*http.Response, error) {
+		return promhttp.RoundTripperFunc(func(r *http.Request) (*http.Response, error) {
 			refused := t.Over()
 			if !readingMethods.Has(r.Method) {
 				if refused = t.mayWrite(); refused != nil {
@@ -61,8 +62,3 @@ func (t *Term) Client(config *rest.Config, cluster string) *rest.Config {
 	})
 	return config
 }
-
-type roundTripper func(*http.Request) (*http.Response, error)
-
-// RoundTrip calls the function.
-func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }

@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
@@ -87,7 +88,7 @@ func pass(w http.ResponseWriter, r *http.Request, to url.URL, transport http.Rou
 			}
 		},
 		// ReverseProxy's own context would pass 1xx answers on, with all their headers.
-		Transport: roundTripper(func(out *http.Request) (*http.Response, error) {
+		Transport: promhttp.RoundTripperFunc(func(out *http.Request) (*http.Response, error) {
 			return transport.RoundTrip(out.WithContext(r.Context()))
 		}),
 		FlushInterval:  -1,
@@ -98,10 +99,6 @@ func pass(w http.ResponseWriter, r *http.Request, to url.URL, transport http.Rou
 	proxyheaders.Remove(w.Header()) // the trailers
 	return err
 }
-
-type roundTripper func(*http.Request) (*http.Response, error)
-
-func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
 func hideCaller(header http.Header) {
 	drop(header, callerHeaders)

@@ -1,6 +1,8 @@
 package servingcert
 
 import (
+	"github.com/moby/sys/atomicwriter"
+
 	"bytes"
 	"crypto/tls"
 	"errors"
@@ -52,20 +54,11 @@ func (f Files) write(p pair) error {
 	if err := os.MkdirAll(string(f), 0o700); err != nil {
 		return fmt.Errorf("creating the folder of the serving certificate: %w", err)
 	}
-	if err := replace(f.KeyFile(), p.key); err != nil {
-		return err
+	if err := atomicwriter.WriteFile(f.KeyFile(), p.key, 0o600); err != nil {
+		return fmt.Errorf("writing the serving certificate's key: %w", err)
 	}
-	return replace(f.CertFile(), p.cert)
-}
-
-// replace replaces a file in one step, so that no reader sees half of it.
-func replace(path string, content []byte) error {
-	next := path + ".next"
-	if err := os.WriteFile(next, content, 0o600); err != nil {
+	if err := atomicwriter.WriteFile(f.CertFile(), p.cert, 0o600); err != nil {
 		return fmt.Errorf("writing the serving certificate: %w", err)
-	}
-	if err := os.Rename(next, path); err != nil {
-		return fmt.Errorf("replacing the serving certificate: %w", err)
 	}
 	return nil
 }

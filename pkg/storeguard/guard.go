@@ -14,6 +14,8 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/klog/v2"
 	"k8s.io/utils/clock"
+
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 )
 
 const (
@@ -87,9 +89,7 @@ func Open(ctx context.Context, cfg Config) (*Guard, error) {
 			return nil, errors.Join(err, etcd.client.Close())
 		}
 		klog.FromContext(ctx).Error(err, "Checking the store failed; trying again")
-		select {
-		case <-g.clock.After(startDelay):
-		case <-ctx.Done():
+		if await.Timer(ctx, g.clock.After(startDelay)) != nil {
 			return nil, errors.Join(ctx.Err(), etcd.client.Close())
 		}
 	}

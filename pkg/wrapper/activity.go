@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	"github.com/altairalabs/omnia-sandboxes/pkg/agentapi"
 )
 
@@ -38,7 +39,7 @@ func (p *Pod) reportActivity(ctx context.Context, idleTimeout time.Duration, wro
 			}
 			failing = err != nil
 		}
-		if !p.sleep(ctx, interval) {
+		if await.Timer(ctx, p.after(interval)) != nil {
 			return
 		}
 		now := used()

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	"github.com/altairalabs/omnia-sandboxes/pkg/agentapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/attest"
 )
@@ -60,14 +61,15 @@ func (p *Pod) await(ctx context.Context, final func(error) bool) (b agentapi.Boo
 			logged = err.Error()
 			p.log.Print("waiting for the session: ", logged)
 		}
-		p.sleep(ctx, pause+rand.N(pause/2)) // the pods of a pool lose their server at the same moment
+		// The pods of a pool lose their server at the same moment.
+		_ = await.Timer(ctx, p.after(pause+rand.N(pause/2)))
 	}
 }
 
 // renew replaces the token until the session or ctx ends. After a failure the agent keeps the token that it has.
 func (p *Pod) renew(ctx context.Context, expires time.Time) {
 	due := agentapi.RenewalTime(p.now(), expires)
-	for p.sleep(ctx, max(due.Sub(p.now()), renewalPause)) {
+	for await.Timer(ctx, p.after(max(due.Sub(p.now()), renewalPause))) == nil {
 		switch b, err := p.deliver(ctx, true); {
 		case err == nil:
 			due = agentapi.RenewalTime(p.now(), b.ExpiresAt)
@@ -112,7 +114,7 @@ func (p *Pod) fetch(ctx context.Context, renewal bool) (b agentapi.Bootstrap, er
 			err = json.Unmarshal(answer, &b)
 			return b, err
 		}
-		p.sleep(ctx, minPause-p.now().Sub(asked))
+		_ = await.Timer(ctx, p.after(minPause-p.now().Sub(asked)))
 	}
 }
 

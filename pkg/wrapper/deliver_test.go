@@ -2,7 +2,6 @@ package wrapper
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"encoding/pem"
 	"errors"
@@ -57,10 +56,10 @@ func newFixture(t *testing.T, answers ...any) *fixture {
 	waittest.CloseAtEnd(t, server)
 	f.Pod = &Pod{root: t.TempDir(), api: server.URL, claimMode: true, log: log.New(&f.logged, "", 0)}
 	f.now = func() time.Time { return epoch.Add(time.Duration(f.elapsed.Load())) }
-	f.sleep = func(ctx context.Context, d time.Duration) bool {
+	f.after = func(d time.Duration) <-chan time.Time {
 		f.elapsed.Add(int64(d))
 		f.slept()
-		return ctx.Err() == nil
+		return time.After(0)
 	}
 	require.NoError(t, os.MkdirAll(f.root+agentapi.SessionDir, 0o755))
 	f.put(agentapi.IdentityDir, agentapi.TokenFile, "identity")

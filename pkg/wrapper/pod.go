@@ -14,6 +14,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/moby/sys/atomicwriter"
+
 	"github.com/altairalabs/omnia-sandboxes/pkg/agentapi"
 )
 
@@ -36,8 +38,7 @@ type Pod struct {
 	claimMode        bool
 	log              *log.Logger
 	now              func() time.Time
-	// sleep returns false if the context has ended.
-	sleep func(context.Context, time.Duration) bool
+	after            func(time.Duration) <-chan time.Time
 }
 
 // New returns the pod in which this process runs.
@@ -45,16 +46,8 @@ func New() *Pod {
 	return &Pod{
 		api: os.Getenv(agentapi.APIVariable), evidenceURL: cmp.Or(os.Getenv(EvidenceVariable), defaultEvidenceURL),
 		claimMode: os.Getenv(agentapi.DeliveryVariable) == "Bootstrap",
-		log:       log.New(os.Stderr, "sandbox-tools: ", 0), now: time.Now, sleep: sleep,
+		log:       log.New(os.Stderr, "sandbox-tools: ", 0), now: time.Now, after: time.After,
 	}
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
 }
 
 func (p *Pod) read(dir, name string) ([]byte, error) {
@@ -69,19 +62,9 @@ func (p *Pod) readJSON(dir, name string, into any) error {
 	return json.Unmarshal(data, into)
 }
 
-// write replaces a file of the session by a rename, so that the agent never reads half of it.
+// write replaces a file of the session in one step, so that the agent never reads half of it.
 func (p *Pod) write(name string, data []byte) error {
-	dir := filepath.Join(p.root, agentapi.SessionDir)
-	file, err := os.CreateTemp(dir, "."+name)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.Remove(file.Name()) }()
-	_, err = file.Write(data)
-	if err := errors.Join(err, file.Close()); err != nil {
-		return err
-	}
-	return os.Rename(file.Name(), filepath.Join(dir, name))
+	return atomicwriter.WriteFile(filepath.Join(p.root, agentapi.SessionDir, name), data, 0o600)
 }
 
 func (p *Pod) writeJSON(name string, value any) error {

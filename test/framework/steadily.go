@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
 // Tally is what became of calls at a rate.
@@ -70,7 +72,7 @@ type Requests struct {
 
 // Count is a transport that counts: rest.Config's Wrap takes it.
 func (r *Requests) Count(next http.RoundTripper) http.RoundTripper {
-	return roundTripper(func(request *http.Request) (*http.Response, error) {
+	return promhttp.RoundTripperFunc(func(request *http.Request) (*http.Response, error) {
 		r.sent.Add(1)
 		answer, err := next.RoundTrip(request)
 		switch {
@@ -99,7 +101,3 @@ func (r *Requests) String() string {
 	defer r.mu.Unlock()
 	return fmt.Sprintf("%d requests, of which failed %d %v", r.sent.Load(), r.failed.Load(), r.why)
 }
-
-type roundTripper func(*http.Request) (*http.Response, error)
-
-func (f roundTripper) RoundTrip(request *http.Request) (*http.Response, error) { return f(request) }

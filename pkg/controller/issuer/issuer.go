@@ -15,6 +15,7 @@ import (
 	"k8s.io/klog/v2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
@@ -39,9 +40,7 @@ func (p publisher) Start(ctx context.Context) error {
 		if err != nil && ctx.Err() == nil {
 			klog.FromContext(ctx).Error(err, "Publishing the issuer of session tokens", "configMap", ConfigMapName)
 		}
-		select {
-		case <-time.After(pause): // the machine's clock, as for the keys
-		case <-ctx.Done():
+		if await.Timer(ctx, time.After(pause)) != nil { // the machine's clock, as for the keys
 			return nil
 		}
 	}

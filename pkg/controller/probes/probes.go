@@ -22,6 +22,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
@@ -51,9 +52,7 @@ func Repeat(ctx context.Context, what string, probe func(context.Context) error)
 		} else {
 			retry = FirstPause
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if await.Timer(ctx, time.After(pause)) != nil {
 			return
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"k8s.io/klog/v2"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/internal/calllog"
 )
@@ -118,7 +119,7 @@ func (c *Call) Do(ctx context.Context, send func(*sandboxclient.Sandbox) error) 
 		if c.Waiting != nil {
 			c.Waiting(v1alpha1.SandboxAcquireStatus{Phase: v1alpha1.PhaseBound, Message: "connecting to the sandbox"})
 		}
-		if !c.pause(ctx, pause) {
+		if await.Timer(ctx, c.Clock.After(pause)) != nil {
 			return ctx.Err()
 		}
 	}

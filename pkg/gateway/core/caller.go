@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
@@ -34,7 +36,7 @@ func detached(ctx context.Context) context.Context {
 // PassCallerToken wraps the transport of Config.API, so that the API server takes each request for the caller's own.
 // It passes a 401 on only if that is about the caller.
 func PassCallerToken(next http.RoundTripper) http.RoundTripper {
-	return roundTripper(func(r *http.Request) (*http.Response, error) {
+	return promhttp.RoundTripperFunc(func(r *http.Request) (*http.Response, error) {
 		r = r.Clone(r.Context())
 		r.Header.Set(v1alpha1.CallerTokenHeader, tokenOf(r.Context()))
 		answer, err := next.RoundTrip(r)

@@ -22,6 +22,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/jsonlog"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
@@ -123,18 +124,8 @@ func (g *Gateway) retry(ctx context.Context, call func() error) error {
 		if !g.Clock.Now().Before(deadline) {
 			return fmt.Errorf("the Kubernetes API is unavailable: %s", err.Error())
 		}
-		if !g.pause(ctx, delay.Step()) {
+		if await.Timer(ctx, g.Clock.After(delay.Step())) != nil {
 			return ctx.Err()
 		}
-	}
-}
-
-// pause waits between two tries. It reports whether the time has passed before ctx has ended.
-func (g *Gateway) pause(ctx context.Context, duration time.Duration) bool {
-	select {
-	case <-g.Clock.After(duration):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

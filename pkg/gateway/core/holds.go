@@ -9,8 +9,8 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/utils/clock"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
@@ -109,7 +109,7 @@ func (g *Gateway) renewWhileAllowed(ctx context.Context, sandbox *sandboxclient.
 	_, isKey := callertoken.ReadKey(tokenOf(ctx))
 	// Any other token gets a 401 also when it has merely expired, such as that of a local gateway's kubeconfig.
 	seen := access{conclusive: (isGrant || isKey) && g.OwnSeal == nil, confirmed: g.Clock.Now()}
-	for pause := firstRenewal; sleep(ctx, g.Clock, pause); {
+	for pause := firstRenewal; await.Timer(ctx, g.Clock.After(pause)) == nil; {
 		if pause = g.answers.prolong(reused, sandbox.UID); pause > 0 && !grant.Expired(g.Clock.Now()) {
 			seen.confirmed = g.Clock.Now()
 			continue
@@ -152,16 +152,4 @@ func (a *access) update(err error, now time.Time) error {
 		return errUnverified
 	}
 	return nil
-}
-
-// sleep reports whether the time has passed before ctx has ended.
-func sleep(ctx context.Context, clock clock.Clock, duration time.Duration) bool {
-	timer := clock.NewTimer(duration)
-	defer timer.Stop()
-	select {
-	case <-timer.C():
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -8,6 +8,7 @@ import (
 	"k8s.io/klog/v2"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 )
 
@@ -82,7 +83,7 @@ func (c *Call) HasStopped(ctx context.Context) bool {
 // AwaitCause waits briefly for the disruption that has broken a call's connection, and reports whether it has become
 // the call's Loss. If the whole container was killed, for example for memory, only the claim can say so.
 func (c *Call) AwaitCause(ctx context.Context) bool {
-	for try := 0; try < causePolls && c.pause(ctx, causePause); try++ {
+	for try := 0; try < causePolls && await.Timer(ctx, c.Clock.After(causePause)) == nil; try++ {
 		status, err := c.sandbox.Peek(ctx, false)
 		if err != nil {
 			return false

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/prometheus/client_golang/prometheus/promhttp"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -59,7 +60,7 @@ func (a Runtime) readMetrics(ctx context.Context, info *v1alpha1.SandboxInfo,
 	}
 	transport := a.Reach(sandbox, info.ToolPort)
 	defer closeIdle(transport)
-	return sandboxmetrics.Read(ctx, roundTripper(func(r *http.Request) (*http.Response, error) {
+	return sandboxmetrics.Read(ctx, promhttp.RoundTripperFunc(func(r *http.Request) (*http.Response, error) {
 		return roundTrip(r.Context(), transport, r)
 	}), history)
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"golang.org/x/sync/singleflight"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
@@ -96,7 +97,7 @@ func ByProxy(config *rest.Config) (func(*sandboxclient.Sandbox, string) http.Rou
 	}
 	return func(sandbox *sandboxclient.Sandbox, port string) http.RoundTripper {
 		proxy := path.Join("/", server.Path, "apis", v1alpha1.SchemeGroupVersion.String(), "namespaces", sandbox.Namespace, "sandboxclaims", sandbox.Name, "proxy", port)
-		return roundTripper(func(r *http.Request) (*http.Response, error) {
+		return promhttp.RoundTripperFunc(func(r *http.Request) (*http.Response, error) {
 			if strings.Contains(r.URL.Path, "..") { // A server of the SSE transport names a path, and must not lead a person's rights elsewhere.
 				return nil, fmt.Errorf("the path %.100q leads out of the sandbox", r.URL.Path)
 			}
@@ -130,7 +131,3 @@ func refusedByProxy(answer *http.Response) error {
 		return &net.OpError{Op: "proxy", Err: errors.New(status.Message)}
 	}
 }
-
-type roundTripper func(*http.Request) (*http.Response, error)
-
-func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }

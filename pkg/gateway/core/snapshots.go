@@ -12,6 +12,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 )
 
 const (
@@ -56,7 +57,7 @@ func (a Runtime) AwaitSnapshot(ctx context.Context, info *v1alpha1.SandboxInfo,
 	for err == nil && isInProgress(snapshot) {
 		snapshot, err = a.Snapshot(ctx, info, spec)
 		if err == nil && isInProgress(snapshot) {
-			a.pause(ctx, snapshotPause)
+			_ = await.Timer(ctx, a.Clock.After(snapshotPause)) // the next call notices the end of ctx
 		}
 	}
 	if apierrors.ReasonForError(err) == v1alpha1.StatusReasonSnapshotNotFound { // a 404 would be about the sandbox

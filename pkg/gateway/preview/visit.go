@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/proxyheaders"
 )
@@ -94,7 +96,7 @@ func (v Visit) Enter(w http.ResponseWriter, r *http.Request, token string, secon
 // Forward passes a request or a WebSocket on by send, and streams the answer. If it returns an error, nothing was answered yet.
 func (v Visit) Forward(w http.ResponseWriter, r *http.Request, send func(*http.Request) (*http.Response, error)) (err error) {
 	proxy := httputil.ReverseProxy{
-		Rewrite: v.rewrite, Transport: roundTripper(send), ModifyResponse: v.confine, FlushInterval: -1,
+		Rewrite: v.rewrite, Transport: promhttp.RoundTripperFunc(send), ModifyResponse: v.confine, FlushInterval: -1,
 		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, failure error) { err = failure },
 		ErrorLog:     silent,
 	}
@@ -105,10 +107,6 @@ func (v Visit) Forward(w http.ResponseWriter, r *http.Request, send func(*http.R
 
 // silent keeps a sandbox that breaks its answers off from filling the gateway's log.
 var silent = log.New(io.Discard, "", 0)
-
-type roundTripper func(*http.Request) (*http.Response, error)
-
-func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
 func (v Visit) rewrite(p *httputil.ProxyRequest) {
 	p.Out.URL.Scheme, p.Out.URL.Host, p.Out.Host = "http", v.local(), ""

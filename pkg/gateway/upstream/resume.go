@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 )
 
@@ -44,10 +45,8 @@ func (r *resumable) message(ctx context.Context) (*message, error) {
 
 func (r *resumable) resume(ctx context.Context) error {
 	_ = r.body.Close()
-	select {
-	case <-time.After(min(r.events.retry, maxRetry)):
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := await.Timer(ctx, time.After(min(r.events.retry, maxRetry))); err != nil {
+		return err
 	}
 	if err := r.session.pace.wait(ctx); err != nil {
 		return err

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 )
 
 const (
@@ -53,9 +55,7 @@ func (c *Console) serveEvents(w http.ResponseWriter, r *http.Request) {
 			_ = http.NewResponseController(w).Flush() // A broken connection ends the request's context.
 			sent, refresh = current, c.Clock.After(refreshInterval)
 		}
-		select {
-		case <-c.Clock.After(minInterval):
-		case <-r.Context().Done():
+		if await.Timer(r.Context(), c.Clock.After(minInterval)) != nil {
 			return
 		}
 		select {

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
@@ -182,9 +183,7 @@ func awaitReady(ctx context.Context, runner *process.Runner, ready []string) err
 		if p.Wait(ctx).Code == 0 {
 			break
 		}
-		select {
-		case <-time.After(readyInterval):
-		case <-ctx.Done():
+		if await.Timer(ctx, time.After(readyInterval)) != nil {
 			return context.Cause(ctx)
 		}
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
@@ -139,9 +140,7 @@ func (r *UploadREST) receiveWhileAllowed(w http.ResponseWriter, request *http.Re
 // watchAccess returns why the caller may no longer upload, or nil once ctx has ended.
 func (r *UploadREST) watchAccess(ctx context.Context, owner *omniav1alpha1.AgentRuntime) error {
 	for verified := r.claims.Clock.Now(); r.claims.Clock.Since(verified) < lifecycle.OutageGrace; {
-		select {
-		case <-r.claims.Clock.After(accessInterval):
-		case <-ctx.Done():
+		if await.Timer(ctx, r.claims.Clock.After(accessInterval)) != nil {
 			return nil
 		}
 		switch err := r.checkAccess(ctx, owner); {

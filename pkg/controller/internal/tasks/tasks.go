@@ -13,6 +13,7 @@ import (
 	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 )
@@ -130,9 +131,7 @@ func retry[R any](ctx context.Context, attempt Attempt[R], report func(State[R])
 			return
 		}
 		report(State[R]{Waiting: err.Error()})
-		select {
-		case <-time.After(backoff.Step()): // the machine's clock, as for the connections
-		case <-ctx.Done():
+		if await.Timer(ctx, time.After(backoff.Step())) != nil { // the machine's clock, as for the connections
 			return
 		}
 	}

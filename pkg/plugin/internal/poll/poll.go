@@ -1,4 +1,4 @@
-// Package poll waits and repeats on a clock that tests can replace.
+// Package poll repeats a call on a clock that tests can replace.
 package poll
 
 import (
@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"k8s.io/utils/clock"
+
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 )
 
 // Interval is how often the plugin looks at what it waits for.
@@ -17,7 +19,7 @@ func Repeat(ctx context.Context, clk clock.Clock, interval time.Duration, do fun
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() {
-		for Sleep(ctx, clk, interval) == nil {
+		for await.Timer(ctx, clk.After(interval)) == nil {
 			do(ctx)
 		}
 	})
@@ -25,13 +27,4 @@ func Repeat(ctx context.Context, clk clock.Clock, interval time.Duration, do fun
 		cancel()
 		running.Wait()
 	}
-}
-
-// Sleep waits for d, or returns an error as soon as ctx ends.
-func Sleep(ctx context.Context, clk clock.Clock, d time.Duration) error {
-	select {
-	case <-clk.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err()
 }

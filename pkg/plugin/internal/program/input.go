@@ -9,6 +9,7 @@ import (
 
 	"connectrpc.com/connect"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/poll"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/terminal"
 )
@@ -35,7 +36,7 @@ func (p *Program) feed(ctx context.Context, abort context.CancelCauseFunc) {
 			return
 		}
 	}
-	for p.call(ctx, "CloseStdin", message{}) != nil && poll.Sleep(ctx, p.Clock, poll.Interval) == nil {
+	for p.call(ctx, "CloseStdin", message{}) != nil && await.Timer(ctx, p.Clock.After(poll.Interval)) == nil {
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"k8s.io/utils/clock"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/poll"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/terminal"
 )
@@ -98,7 +99,7 @@ func (p *Program) Run(ctx context.Context) (exit *Exit, err error) {
 		default:
 			progress.Show("Connecting again: " + err.Error())
 		}
-		_ = poll.Sleep(ctx, p.Clock, poll.Interval) // the next attempt notices the end of ctx
+		_ = await.Timer(ctx, p.Clock.After(poll.Interval)) // the next attempt notices the end of ctx
 	}
 }
 

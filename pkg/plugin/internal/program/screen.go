@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/poll"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 )
 
 // resizeInterval is how often the terminal's size is read. Windows has no signal for a change.
@@ -137,7 +137,7 @@ func (p *Program) forwardSize(ctx context.Context, redraw bool) {
 		if size != sent && p.call(ctx, "Update", message{"pty": ptyOf(columns, rows)}) == nil {
 			sent = size
 		}
-		if poll.Sleep(ctx, p.Clock, resizeInterval) != nil {
+		if await.Timer(ctx, p.Clock.After(resizeInterval)) != nil {
 			return
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 	"k8s.io/utils/clock"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/poll"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 )
 
 const (
@@ -80,7 +80,7 @@ func Join(ctx context.Context, clk clock.Clock, local net.Conn, remote io.ReadWr
 	go func() {
 		defer cancel()
 		_, _ = io.Copy(remote, local) // either side may end a connection in any way
-		for poll.Sleep(ctx, clk, lingerTimeout) == nil && answers.wasActive() {
+		for await.Timer(ctx, clk.After(lingerTimeout)) == nil && answers.wasActive() {
 		}
 	}()
 	_, _ = io.Copy(answers, remote)

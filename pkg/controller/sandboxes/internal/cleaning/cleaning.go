@@ -3,7 +3,6 @@
 package cleaning
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -71,29 +70,48 @@ func (r *Step) Recycle(ctx context.Context, w *step.Work, claim client.Object) e
 	s.Spec.OperatingMode = ""
 	err := r.Own.Patch(ctx, s, step.LockedPatch(w.Stored))
 	if setup.Refused(err) { // the earlier claim's processes must end all the same
-		return r.discardSandbox(ctx, w.Stored, &reuse.Discard{Reason: reuse.Unavailable, Message: err.Error()})
+		return r.discardSandbox(ctx, w.Stored, unavailable(err))
 	}
 	return step.AsChanged(err)
 }
 
-// whyNotReusable does not retry a failed read, because the ended claim keeps its Connections meanwhile.
+// whyNotReusable returns nil if the pod may serve another claim. It does not retry a failed read, because the ended
+// claim keeps its Connections meanwhile.
 func (r *Step) whyNotReusable(ctx context.Context, s *v1alpha1.Sandbox, claim client.Object) *reuse.Discard {
 	if claim != nil && controllerutil.ContainsFinalizer(claim, v1alpha1.FinalizerForeground) {
 		return &reuse.Discard{Reason: reuse.Requested, Message: "its claim was deleted in the foreground"}
 	}
-	pod := &corev1.Pod{}
-	obstacle, err := pods.CheckFullRoot(ctx, r.Clusters, s)
-	claims, claimsErr := pods.VolumeClaims(ctx, r.Clusters, r.Host, s)
-	obstacle = cmp.Or(obstacle, lifecycle.VolumeNotAllowed(claims.Refusal(&s.Spec.Class)))
-	switch err := cmp.Or(err, claimsErr, client.IgnoreNotFound(r.Host.Live.Get(ctx, step.PodKey(s), pod))); {
-	case err != nil:
-		return &reuse.Discard{Reason: reuse.Unavailable, Message: err.Error()}
-	case obstacle.Exists():
+	obstacle, err := r.checkPermissions(ctx, s)
+	if err != nil {
+		return unavailable(err)
+	}
+	if obstacle.Exists() {
 		return &reuse.Discard{Reason: reuse.Outdated, Message: obstacle.Message()}
+	}
+	pod := &corev1.Pod{}
+	if err := r.Host.Live.Get(ctx, step.PodKey(s), pod); client.IgnoreNotFound(err) != nil {
+		return unavailable(err)
 	}
 	facts := r.facts(s, pod)
 	facts.Cordoned = pod.Spec.NodeName != "" && r.isCordoned(ctx, pod)
 	return facts.AtClaimEnd()
+}
+
+// checkPermissions returns an obstacle if the namespace no longer allows a Sandbox's full root or its volumes.
+func (r *Step) checkPermissions(ctx context.Context, s *v1alpha1.Sandbox) (lifecycle.Obstacle, error) {
+	obstacle, err := pods.CheckFullRoot(ctx, r.Clusters, s)
+	if err != nil || obstacle.Exists() {
+		return obstacle, err
+	}
+	claims, err := pods.VolumeClaims(ctx, r.Clusters, r.Host, s)
+	if err != nil {
+		return lifecycle.Obstacle{}, err
+	}
+	return lifecycle.VolumeNotAllowed(claims.Refusal(&s.Spec.Class)), nil
+}
+
+func unavailable(err error) *reuse.Discard {
+	return &reuse.Discard{Reason: reuse.Unavailable, Message: err.Error()}
 }
 
 // Advance returns an obstacle until the pod is clean. It observes a guarded pod as not ready until its container may
@@ -117,39 +135,46 @@ func (r *Step) Advance(ctx context.Context, w *step.Work) (lifecycle.Obstacle, e
 	return lifecycle.Obstacle{}, nil
 }
 
-// advanceUse takes the next action for a guarded pod.
-func (r *Step) advanceUse(ctx context.Context, w *step.Work) (err error) {
-	s := w.Sandbox
-	pod := w.Pod
-	facts := r.facts(s, pod)
+// advanceUse takes the next action for a guarded pod, or discards the pod.
+func (r *Step) advanceUse(ctx context.Context, w *step.Work) error {
+	facts := r.facts(w.Sandbox, w.Pod)
 	w.RequeueIn(keyRecheck)
-	if reuse.Idle(s) && s.Spec.Reuses > 0 {
-		facts.Cordoned = !s.Unclean() && lifecycle.IsFree(s) && r.isCordoned(ctx, pod)
+	if s := w.Sandbox; reuse.Idle(s) && s.Spec.Reuses > 0 {
+		facts.Cordoned = !s.Unclean() && lifecycle.IsFree(s) && r.isCordoned(ctx, w.Pod)
 		w.RequeueIn(setup.Recheck)
 	}
+	why, err := r.act(ctx, w, facts)
+	if why == nil {
+		return err
+	}
+	if err := r.discardPod(ctx, w.Stored, w.Pod, why); err != nil {
+		return err
+	}
+	return step.ErrChanged
+}
+
+// act carries out the action that the facts call for. It returns a reason if the pod must be discarded.
+func (r *Step) act(ctx context.Context, w *step.Work, facts reuse.Facts) (*reuse.Discard, error) {
+	if w.Pod.DeletionTimestamp != nil || hostobjects.PodEnded(w.Pod) { // its replacement is backing off
+		r.Orders.Forget(w.Key())
+		return nil, nil
+	}
 	next, why := facts.Next()
-	if pod.DeletionTimestamp != nil || hostobjects.PodEnded(pod) { // its replacement is backing off
-		next = reuse.Wait
-		why = nil
-	}
-	switch next {
-	case reuse.ChangeImage:
-		why, err = r.changeImage(ctx, s, pod)
-	case reuse.Resize:
-		if !r.awaitsNextClaim(ctx, w) {
-			why, err = r.resize(ctx, s, pod)
-		}
-	case reuse.Open:
-		why = r.open(w, facts.NextUse())
-	case reuse.Wait, reuse.Serve:
-	}
 	if next != reuse.Open {
 		r.Orders.Forget(w.Key())
 	}
-	if why != nil {
-		return cmp.Or(r.discardPod(ctx, w.Stored, pod, why), step.ErrChanged)
+	switch next {
+	case reuse.ChangeImage:
+		return r.changeImage(ctx, w.Sandbox, w.Pod)
+	case reuse.Resize:
+		if !r.awaitsNextClaim(ctx, w) {
+			return r.resize(ctx, w.Sandbox, w.Pod)
+		}
+	case reuse.Open:
+		return r.open(w, facts.NextUse()), nil
+	case reuse.Wait, reuse.Serve:
 	}
-	return err
+	return why, nil
 }
 
 // notReady returns a copy of a reusable pod as a failing probe would leave it. Only then is its last exit reported.

@@ -11,6 +11,7 @@ import (
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/explain"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
@@ -144,7 +145,7 @@ func (a *podAccess) awaitToolServer(ctx context.Context, claim *v1alpha1.Sandbox
 				claim.Name, ready.Reason, terminal.OneLine(ready.Message), a.cluster.Namespace)
 		}
 		progress.Show("Waiting for the sandbox: " + ready.Message)
-		if err := poll.Sleep(ctx, a.cluster.Clock, poll.Interval); err != nil {
+		if err := await.Timer(ctx, a.cluster.Clock.After(poll.Interval)); err != nil {
 			return nil, err
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/diff"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
@@ -102,7 +103,7 @@ func (o *reviewOptions) findProposals(ctx context.Context, directory string) ([]
 				"or see kubectl get projectversions -o wide", o.timeout)
 		}
 		progress.Show("Waiting for a proposal")
-		if err := poll.Sleep(ctx, o.cluster.Clock, poll.Interval); err != nil {
+		if err := await.Timer(ctx, o.cluster.Clock.After(poll.Interval)); err != nil {
 			return nil, err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/gofrs/flock"
+	"github.com/moby/sys/atomicwriter"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -101,7 +102,7 @@ func (o *workOptions) pullApproved(ctx context.Context, e exchange) error {
 			return err
 		}
 	}
-	return replaceFile(seenFile, strconv.AppendInt(nil, n.latest, 10))
+	return atomicwriter.WriteFile(seenFile, strconv.AppendInt(nil, n.latest, 10), 0o600)
 }
 
 // pull either writes the project's changes, or lets the next push undo them.

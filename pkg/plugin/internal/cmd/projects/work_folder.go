@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/gofrs/flock"
+	"github.com/moby/sys/atomicwriter"
 	authenticationv1 "k8s.io/api/authentication/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -111,7 +112,7 @@ func machineID(directory string) (string, error) {
 	id, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
 		id = []byte(rand.Text())
-		err = replaceFile(file, id)
+		err = atomicwriter.WriteFile(file, id, 0o600)
 	}
 	return string(id), err
 }
@@ -140,12 +141,4 @@ func (w *workFolder) findSandbox(ctx context.Context, c *cluster.Client, runtime
 	}
 	return "", fmt.Errorf("AgentRuntime %s has no sandbox with a targetPath and a class with projects: run %s",
 		runtime, setUp)
-}
-
-// replaceFile leaves the old content if the process is killed.
-func replaceFile(name string, content []byte) error {
-	if err := os.WriteFile(name+".new", content, 0o600); err != nil {
-		return err
-	}
-	return os.Rename(name+".new", name)
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/gofrs/flock"
+	"github.com/moby/sys/atomicwriter"
 	"k8s.io/apimachinery/pkg/util/duration"
 	"k8s.io/apimachinery/pkg/util/rand"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -54,7 +55,7 @@ func newRun(directory string, command []string, hasTerminal bool) (*run, error) 
 
 func (r *run) save() error {
 	encoded, _ := json.Marshal(r.State) // strings cannot fail
-	return replaceFile(r.file, encoded)
+	return atomicwriter.WriteFile(r.file, encoded, 0o600)
 }
 
 func (r *run) load() error {

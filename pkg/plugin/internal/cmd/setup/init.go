@@ -20,6 +20,7 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxvalidation "github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	"github.com/altairalabs/omnia-sandboxes/pkg/doctor"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cli"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
@@ -372,7 +373,7 @@ func (o *initOptions) awaitServer(ctx context.Context) error {
 			return fmt.Errorf("the server is not available after %s: %s", o.timeout, cluster.CheckServer)
 		}
 		progress.Show("Waiting for the server to start (kubectl get pods -n sandbox-system)")
-		if err := poll.Sleep(ctx, o.cluster.Clock, poll.Interval); err != nil {
+		if err := await.Timer(ctx, o.cluster.Clock.After(poll.Interval)); err != nil {
 			return err
 		}
 	}
