@@ -77,7 +77,7 @@ func Connect(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
 	hideGPUs(&pod.Spec, &s.Spec.Class)
 }
 
-// leadToProxy gives a pod the variables of its Connections. Without a transparent network, the variables and
+// leadToProxy adds the variables of its Connections to a pod. Without a transparent network, the variables and
 // /etc/hosts name the proxy.
 func leadToProxy(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
 	class := &s.Spec.Class
@@ -92,10 +92,16 @@ func leadToProxy(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
 		}
 		hosts := slices.DeleteFunc(patterns.Exact(connections.Hosts(s.Spec.Egress)), memberHosts(s).Has)
 		if len(hosts) > 0 { // for programs that know no proxy
-			pod.Spec.HostAliases = []corev1.HostAlias{{IP: network.ProxyIP, Hostnames: hosts}}
+			pod.Spec.HostAliases = append(pod.Spec.HostAliases, corev1.HostAlias{IP: network.ProxyIP, Hostnames: hosts})
 		}
 	}
-	pod.Spec.Containers[0].Env = withNodeAddresses(env, class)
+	main := &pod.Spec.Containers[0]
+	for _, earlier := range main.Env {
+		if !slices.ContainsFunc(env, func(variable corev1.EnvVar) bool { return variable.Name == earlier.Name }) {
+			env = append(env, earlier)
+		}
+	}
+	main.Env = env
 }
 
 func inTools(file string) string { return v1alpha1.ToolsPath + "/" + file }

@@ -40,6 +40,20 @@ func TestGolden_Connections(t *testing.T) {
 	assertGolden(t, "connections-proxy", []any{p.NetworkPolicy(), p.Service(""), p.Deployment(), p.Budget()})
 }
 
+func TestConnect_KeepsWhatEarlierBuildersHaveSet(t *testing.T) {
+	s := connected()
+	pod := newPod(s)
+	variable := corev1.EnvVar{Name: "EARLIER", Value: "1"}
+	alias := corev1.HostAlias{IP: "10.96.0.1", Hostnames: []string{"earlier"}}
+	pod.Spec.Containers[0].Env = append(pod.Spec.Containers[0].Env, variable)
+	pod.Spec.HostAliases = append(pod.Spec.HostAliases, alias)
+
+	Connect(pod, s, Network{ProxyIP: "10.96.0.7"})
+
+	assert.Contains(t, pod.Spec.Containers[0].Env, variable)
+	assert.Contains(t, pod.Spec.HostAliases, alias)
+}
+
 func TestProxyOf_TheSandboxOfARuntimeNamedEgress_IsNoProxy(t *testing.T) {
 	s := connected()
 	s.Name = Name("egress", s.UID)

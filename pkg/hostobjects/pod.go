@@ -94,7 +94,7 @@ func Pod(s *v1alpha1.Sandbox, name string) *corev1.Pod {
 		scheduleWithGPUs(&pod.Spec, &s.Spec.Class)
 	}
 	hideGPUs(&pod.Spec, &s.Spec.Class)
-	pod.Annotations = map[string]string{SafeToEvict: "true"}
+	metav1.SetMetaDataAnnotation(&pod.ObjectMeta, SafeToEvict, "true")
 	if s.Spec.ClaimRef != nil {
 		Protect(pod)
 	}
