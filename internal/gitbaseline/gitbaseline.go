@@ -11,16 +11,15 @@ import (
 	"slices"
 	"time"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
 
 const (
 	// Notice is what the agent must know.
 	Notice = "Only the files of the working tree count as your work. Commits, branches and stashes are discarded."
-	// Marker is a file in the .git of a complete baseline. That has no reflog until the agent commits or switches.
-	Marker = "sandbox-baseline"
-	// unfinished is the Marker's name until then, so that a restart begins again.
-	unfinished = Marker + ".unfinished"
+	// unfinished is the marker's name until the baseline is complete, so that a restart begins again.
+	unfinished = task.BaselineMarker + ".unfinished"
 
 	// timeout limits how long a large project or a slow volume delays the sandbox.
 	timeout  = time.Minute
@@ -102,7 +101,7 @@ func fill(ctx context.Context, runner *process.Runner, repository string, sameRo
 			return err
 		}
 	}
-	return os.Rename(at(unfinished), at(Marker))
+	return os.Rename(at(unfinished), at(task.BaselineMarker))
 }
 
 func run(ctx context.Context, runner *process.Runner, command process.Command) error {

@@ -15,7 +15,7 @@ import (
 	authorizationclient "k8s.io/client-go/kubernetes/typed/authorization/v1"
 	"k8s.io/client-go/tools/clientcmd"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/pkg/renewals"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
 )
 
@@ -63,7 +63,7 @@ func askHost(config authorizerfactory.DelegatingAuthorizerConfig) (authorizer.Au
 	if err != nil {
 		return nil, err
 	}
-	config.AllowCacheTTL = min(config.AllowCacheTTL, lifecycle.MaxReviewAge)
+	config.AllowCacheTTL = min(config.AllowCacheTTL, renewals.MaxReviewAge)
 	briefly, err := config.New()
 	if err != nil {
 		return nil, err

@@ -18,8 +18,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
-	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/policyparams"
+	"github.com/altairalabs/omnia-sandboxes/pkg/renewals"
 	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
@@ -93,7 +93,7 @@ func (o *Options) Config(traces *traces) (*Config, error) {
 		return nil, fmt.Errorf("making a client of the host cluster: %w", err)
 	}
 	known := &credentials{
-		tokens:   callertoken.NewReviewer(client.AuthenticationV1().TokenReviews(), lifecycle.MaxReviewAge),
+		tokens:   callertoken.NewReviewer(client.AuthenticationV1().TokenReviews(), renewals.MaxReviewAge),
 		accounts: findAccounts(client.CoreV1()),
 		clock:    o.Clock,
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/pkg/delegation"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
-	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/pkg/renewals"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxkey"
 )
@@ -137,7 +137,7 @@ func findAccounts(host corev1client.ServiceAccountsGetter) authenticator.Token {
 		}
 		return &authenticator.Response{User: serviceaccount.UserInfo(namespace, name, string(account.UID))}, true, nil
 	}
-	return tokencache.New(authenticator.TokenFunc(find), false, lifecycle.MaxReviewAge, lifecycle.MaxReviewAge)
+	return tokencache.New(authenticator.TokenFunc(find), false, renewals.MaxReviewAge, renewals.MaxReviewAge)
 }
 
 // ofOwn verifies a key, or a token of the host cluster.

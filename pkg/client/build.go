@@ -14,7 +14,6 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 )
 
 // buildInterval is the pause between two questions about a build that has no news.
@@ -79,12 +78,20 @@ func (c *Client) followBuild(ctx context.Context, agentRuntime string, info *v1a
 	})
 }
 
+// Upload is the API server's answer to a GET of sandboxbuilds/-/proxy/RUNTIME/HASH.
+type Upload struct {
+	// Present is true if the runtime has these files, and keeps them long enough for a build.
+	Present bool `json:"present"`
+	// Token lets its holder upload these files for an hour. It is set only for a request through the gateway.
+	Token string `json:"token,omitempty"`
+}
+
 // FindUpload reports whether a runtime has the files with this hash.
-func (c *Client) FindUpload(ctx context.Context, agentRuntime, hash string) (snapshotapi.Upload, error) {
+func (c *Client) FindUpload(ctx context.Context, agentRuntime, hash string) (Upload, error) {
 	if c.rest == nil {
-		return snapshotapi.Upload{}, errNoUploads
+		return Upload{}, errNoUploads
 	}
-	var answer snapshotapi.Upload
+	var answer Upload
 	result := c.toUpload(c.rest.Get(), agentRuntime, hash).Do(ctx)
 	if err := result.Error(); err != nil {
 		return answer, err

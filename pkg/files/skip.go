@@ -13,7 +13,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/gitbaseline"
 	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 )
 
@@ -125,7 +124,7 @@ func splitTarget(target string) (up string, down []string) {
 // isUnusedBaseline reports whether the tool server has made a repository, and it has none of the agent's commits.
 func isUnusedBaseline(repository node) (unused bool) {
 	_ = repository.inside(func(d dir) error { // if this fails, it is listed as skipped
-		marker, markerErr := d.find(gitbaseline.Marker)
+		marker, markerErr := d.find(task.BaselineMarker)
 		reflog, reflogErr := d.find("logs")
 		unused = markerErr == nil && reflogErr == nil && marker.Kind == kindFile && reflog.Kind == kindNone
 		return nil

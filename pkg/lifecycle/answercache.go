@@ -7,20 +7,8 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/renewals"
 )
-
-// The gateway reuses the answer of an acquire for further calls, and reports them afterwards.
-
-// A revoked token or right must stop working within ten seconds. These two caches are in series, and a second is left to spare.
-const (
-	// MaxReviewAge is how long the server remembers the reviews of a token and its rights for the gateway.
-	MaxReviewAge = 5 * time.Second
-	// MaxReuse is how long the gateway may reuse an answer.
-	MaxReuse = 4 * time.Second
-)
-
-// OutageGrace is how long a connection to a sandbox stays open while its caller's rights cannot be checked.
-const OutageGrace = 5 * time.Minute
 
 // ReusableFor returns how long the gateway may call a claim's sandbox without asking again, in whole seconds. The report of those calls must
 // arrive before the claim is idle, and before the grace of a release ends. It may cancel the release of the session's other claims too, so the
@@ -31,7 +19,7 @@ func ReusableFor(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRunti
 		status.LastDisruption.Unreported() {
 		return 0
 	}
-	reusable := min(MaxReuse, runtime.IdleTimeout()/4, runtime.ReleaseGrace()/2, runtime.MountReleaseGrace()/2)
+	reusable := min(renewals.MaxReuse, runtime.IdleTimeout()/4, runtime.ReleaseGrace()/2, runtime.MountReleaseGrace()/2)
 	if status.EndAt != nil {
 		reusable = min(reusable, max(0, status.EndAt.Sub(now)))
 	}

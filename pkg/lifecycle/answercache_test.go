@@ -9,6 +9,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/pkg/renewals"
 )
 
 func TestReusableFor(t *testing.T) {
@@ -36,7 +37,7 @@ func TestReusableFor(t *testing.T) {
 	} {
 		assert.Equal(t, tt.want, ReusableFor(tt.claim, tt.runtime, now), name)
 	}
-	assert.Less(t, MaxReviewAge+MaxReuse, 10*time.Second, "a revoked right must end within ten seconds")
+	assert.Less(t, renewals.MaxReviewAge+renewals.MaxReuse, 10*time.Second, "a revoked right must end within ten seconds")
 }
 
 func TestReusableFor_NeverBeyondEndAt(t *testing.T) {

@@ -100,11 +100,3 @@ func Matches(source, names []string) bool {
 	}
 	return true
 }
-
-// Upload is the API server's answer to a GET of sandboxbuilds/-/proxy/RUNTIME/HASH.
-type Upload struct {
-	// Present is true if the runtime has these files, and keeps them long enough for a build.
-	Present bool `json:"present"`
-	// Token lets its holder upload these files for an hour. It is set only for a request through the gateway.
-	Token string `json:"token,omitempty"`
-}

@@ -23,10 +23,12 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/agentapi"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/issuer"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 )
+
+// issuerConfigMap has what a tool needs to trust the issuer of session tokens.
+const issuerConfigMap = "sandbox-issuer"
 
 func changed[T any](spec T, changes []func(*T)) T {
 	for _, change := range changes {
@@ -176,7 +178,7 @@ func (c *Cluster) AsPod(ctx context.Context, pod *corev1.Pod) (*PodCaller, error
 	if err != nil {
 		return nil, fmt.Errorf("asking for a token of pod %s: %w", pod.Name, err)
 	}
-	published, err := c.Kube.CoreV1().ConfigMaps(SystemNamespace).Get(ctx, issuer.ConfigMapName, metav1.GetOptions{})
+	published, err := c.Kube.CoreV1().ConfigMaps(SystemNamespace).Get(ctx, issuerConfigMap, metav1.GetOptions{})
 	if err != nil {
 		return nil, fmt.Errorf("reading the pod endpoint's certificate authority: %w", err)
 	}

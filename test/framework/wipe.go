@@ -11,7 +11,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/issuer"
 	"github.com/altairalabs/omnia-sandboxes/pkg/storeguard"
 )
 
@@ -36,7 +35,7 @@ func (s *Servers) wipe(ctx context.Context) error {
 
 // forgetStore removes what the cluster knows of a store that is gone: servers of another one would not serve. What they published goes too.
 func (c *Cluster) forgetStore(ctx context.Context) error {
-	for _, name := range []string{storeguard.ConfigMapName, v1alpha1.NetworkConfigMap, issuer.ConfigMapName} {
+	for _, name := range []string{storeguard.ConfigMapName, v1alpha1.NetworkConfigMap, issuerConfigMap} {
 		err := c.Kube.CoreV1().ConfigMaps(SystemNamespace).Delete(ctx, name, metav1.DeleteOptions{})
 		if err != nil && !apierrors.IsNotFound(err) {
 			return fmt.Errorf("forgetting the store of servers that are gone: %w", err)

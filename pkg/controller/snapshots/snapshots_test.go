@@ -46,7 +46,7 @@ func newWorld(t *testing.T, objects ...client.Object) *world {
 
 func (w *world) newLeader() {
 	w.r = &Reconciler{Clusters: w.Clusters, replaced: expiring.NewExpiringWithClock(w.Now)}
-	w.awaitQueued = w.StartTransfers(&w.r.transfers)
+	w.awaitQueued = w.StartTasks(&w.r.transfers)
 }
 
 // reconciled reconciles a snapshot once, and returns it; nil if it has gone.

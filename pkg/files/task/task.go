@@ -112,3 +112,7 @@ type Promote struct {
 	FinishOnly bool   `json:"finishOnly,omitempty"`
 	Limits     Limits `json:"limits"`
 }
+
+// BaselineMarker is a file in the .git of a complete baseline, which the tool server has made of a project's copy.
+// That repository has no reflog until the agent commits or switches.
+const BaselineMarker = "sandbox-baseline"

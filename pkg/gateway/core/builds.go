@@ -10,7 +10,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
-	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 )
 
 // StartBuild starts a build, which then goes on without this replica.
@@ -53,8 +52,8 @@ func (a Runtime) AwaitBuild(ctx context.Context, spec v1alpha1.BuildStartSpec) (
 }
 
 // FindUpload reports whether the runtime has the files with this hash, and returns a token with which to upload them.
-func (a Runtime) FindUpload(ctx context.Context, hash string) (snapshotapi.Upload, error) {
-	var found snapshotapi.Upload
+func (a Runtime) FindUpload(ctx context.Context, hash string) (sandboxclient.Upload, error) {
+	var found sandboxclient.Upload
 	err := a.retry(ctx, func() (err error) {
 		found, err = a.client().FindUpload(ctx, a.Route.Runtime, hash)
 		return err

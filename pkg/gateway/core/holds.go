@@ -13,13 +13,13 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
-	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/pkg/renewals"
 )
 
 const (
 	// firstRenewal is when a running call first renews its claim.
 	firstRenewal = time.Second
-	// holdInterval is how often it does so at least. With the server's lifecycle.MaxReviewAge, it stays below ten seconds.
+	// holdInterval is how often it does so at least. With the server's renewals.MaxReviewAge, it stays below ten seconds.
 	holdInterval = 4 * time.Second
 	renewTimeout = 15 * time.Second
 	// restartGrace is how long after an outage a 403 counts as part of it. A kube-apiserver that has just started does
@@ -31,7 +31,7 @@ const (
 var (
 	ErrGone       = errors.New("its claim is gone, or no longer yours")
 	errRevoked    = errors.New("your access to the sandbox has ended")
-	errUnverified = errors.New("the Kubernetes API has not confirmed your access for " + lifecycle.OutageGrace.String())
+	errUnverified = errors.New("the Kubernetes API has not confirmed your access for " + renewals.OutageGrace.String())
 )
 
 // holds keep the sandboxes of running calls and open streams in use, and end those when their caller loses access.
@@ -148,7 +148,7 @@ func (a *access) update(err error, now time.Time) error {
 	case apierrors.IsUnauthorized(err), apierrors.IsForbidden(err) && now.Sub(a.outage) > restartGrace:
 		return errRevoked
 	}
-	if now.Sub(a.confirmed) >= lifecycle.OutageGrace {
+	if now.Sub(a.confirmed) >= renewals.OutageGrace {
 		return errUnverified
 	}
 	return nil

@@ -11,7 +11,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
-	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/pkg/renewals"
 )
 
 var (
@@ -22,7 +22,7 @@ var (
 )
 
 func TestRevocation_FitsIntoTheDocumentedTenSeconds(t *testing.T) {
-	assert.Less(t, lifecycle.MaxReviewAge+holdInterval, 10*time.Second)
+	assert.Less(t, renewals.MaxReviewAge+holdInterval, 10*time.Second)
 }
 
 func TestAccess_OutlastsAnOutage_ButNotForEver(t *testing.T) {
@@ -30,7 +30,7 @@ func TestAccess_OutlastsAnOutage_ButNotForEver(t *testing.T) {
 		at  time.Duration
 		err error
 	}
-	const grace = lifecycle.OutageGrace
+	const grace = renewals.OutageGrace
 	for name, tt := range map[string]struct {
 		inconclusive bool
 		touches      []touch

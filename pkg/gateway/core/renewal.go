@@ -14,7 +14,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
-	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/renewals"
 )
 
@@ -132,7 +131,7 @@ func (a *answer) extend(status v1alpha1.SandboxAcquireStatus, sent time.Time) {
 	defer a.mu.Unlock()
 	validity := reusableFor(status)
 	a.until = sent.Add(validity)
-	a.renewAt = a.until.Add(-min(validity, lifecycle.MaxReuse) / 4) // after a wait, most of the validity has passed
+	a.renewAt = a.until.Add(-min(validity, renewals.MaxReuse) / 4) // after a wait, most of the validity has passed
 	if at := status.AnsweredAt; at != nil {
 		a.offset = clockOffset(sent, at.Time, a.clock.Now())
 	}

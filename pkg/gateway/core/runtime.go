@@ -12,7 +12,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
-	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/pkg/renewals"
 )
 
 // Runtime has the operations on the sandboxes of one AgentRuntime, with the credential of each call's context. It keeps
@@ -138,7 +138,7 @@ func (a Runtime) Touch(ctx context.Context, info *v1alpha1.SandboxInfo,
 	if err != nil {
 		return v1alpha1.SandboxTouchStatus{}, err
 	}
-	endsSoon := spec.EndAt != nil && spec.EndAt.Sub(a.Clock.Now()) < lifecycle.MaxReuse
+	endsSoon := spec.EndAt != nil && spec.EndAt.Sub(a.Clock.Now()) < renewals.MaxReuse
 	if spec.Suspend || endsSoon {
 		a.answers.flush(ctx, a.routeTo(info.SessionID, info.Handle).sameSession)
 	}

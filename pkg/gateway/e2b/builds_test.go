@@ -10,7 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 )
 
 const (
@@ -40,8 +40,8 @@ func (b *builds) BuildProgress(context.Context, string, int32) (v1alpha1.BuildIn
 	return b.progress, nil
 }
 
-func (*builds) FindUpload(context.Context, string) (snapshotapi.Upload, error) {
-	return snapshotapi.Upload{Token: "token"}, nil
+func (*builds) FindUpload(context.Context, string) (sandboxclient.Upload, error) {
+	return sandboxclient.Upload{Token: "token"}, nil
 }
 
 func TestRequestBuild_GivesEachTagASnapshot(t *testing.T) {

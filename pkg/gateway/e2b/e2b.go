@@ -13,10 +13,10 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
+	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/edge"
 	"github.com/altairalabs/omnia-sandboxes/pkg/sandboxmetrics"
-	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 )
 
 // Runtime is what the routes use of core.Runtime. Its calls have the credential of their context.
@@ -37,7 +37,7 @@ type Runtime interface {
 	BuildProgress(ctx context.Context, id string, logOffset int32) (v1alpha1.BuildInfo, error)
 	// AwaitBuild starts a build, and returns when it is Ready.
 	AwaitBuild(context.Context, v1alpha1.BuildStartSpec) (v1alpha1.BuildInfo, error)
-	FindUpload(ctx context.Context, hash string) (snapshotapi.Upload, error)
+	FindUpload(ctx context.Context, hash string) (sandboxclient.Upload, error)
 }
 
 // Config is what the routes need.

@@ -22,7 +22,9 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
+	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/pkg/renewals"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/registry/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
@@ -32,7 +34,7 @@ import (
 )
 
 const (
-	// accessInterval is how often the caller of a running upload is checked. With lifecycle.MaxReviewAge, it stays
+	// accessInterval is how often the caller of a running upload is checked. With renewals.MaxReviewAge, it stays
 	// below ten seconds.
 	accessInterval = 4 * time.Second
 	// commitTime is how long an unfinished upload outlasts its order. Its expiry frees what a lost replica has reserved.
@@ -85,7 +87,7 @@ func (r *UploadREST) Connect(ctx context.Context, _ string, options runtime.Obje
 		return nil, err
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
-		answer := snapshotapi.Upload{Present: true}
+		answer := sandboxclient.Upload{Present: true}
 		var err error
 		if request.Method == http.MethodPut {
 			err = r.receiveWhileAllowed(w, request.WithContext(ctx), owner, hash)
@@ -101,9 +103,9 @@ func (r *UploadREST) Connect(ctx context.Context, _ string, options runtime.Obje
 	}), nil
 }
 
-func (r *UploadREST) describe(ctx context.Context, owner *omniav1alpha1.AgentRuntime, hash string) (snapshotapi.Upload, error) {
+func (r *UploadREST) describe(ctx context.Context, owner *omniav1alpha1.AgentRuntime, hash string) (sandboxclient.Upload, error) {
 	present, err := r.isPresent(ctx, owner.UID, hash)
-	answer := snapshotapi.Upload{Present: present}
+	answer := sandboxclient.Upload{Present: present}
 	if credential := access.CallerOf(ctx).Credential; credential != "" {
 		grant := callertoken.UploadGrant(owner.Namespace, owner.Name, hash, r.claims.Clock.Now())
 		answer.Token = grant.Token(r.grants.Seal(), callertoken.Holder{Credential: credential})
@@ -139,7 +141,7 @@ func (r *UploadREST) receiveWhileAllowed(w http.ResponseWriter, request *http.Re
 
 // watchAccess returns why the caller may no longer upload, or nil once ctx has ended.
 func (r *UploadREST) watchAccess(ctx context.Context, owner *omniav1alpha1.AgentRuntime) error {
-	for verified := r.claims.Clock.Now(); r.claims.Clock.Since(verified) < lifecycle.OutageGrace; {
+	for verified := r.claims.Clock.Now(); r.claims.Clock.Since(verified) < renewals.OutageGrace; {
 		if await.Timer(ctx, r.claims.Clock.After(accessInterval)) != nil {
 			return nil
 		}

@@ -23,8 +23,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
 	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
-	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/portproxy"
+	"github.com/altairalabs/omnia-sandboxes/pkg/renewals"
 	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
 )
 
@@ -166,7 +166,7 @@ func checkPort(claim *sandbox.SandboxClaim, port string) error {
 // follow returns when the request or the server ends, the claim has gone, the caller may no longer use it, or that could
 // not be checked for too long. Until then it touches the claim, unless the request is passive.
 func (r *ProxyREST) follow(ctx context.Context, claim *sandbox.SandboxClaim, idleTimeout time.Duration, passive bool) {
-	for verified := r.claims.Clock.Now(); r.claims.Clock.Since(verified) < lifecycle.OutageGrace; {
+	for verified := r.claims.Clock.Now(); r.claims.Clock.Since(verified) < renewals.OutageGrace; {
 		select {
 		case <-r.claims.Clock.After(touchInterval(idleTimeout)):
 		case <-r.closing:

@@ -19,7 +19,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/transfers"
 	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
@@ -121,11 +120,6 @@ func (s *Store) Answer(into any, last snapshotapi.Report) {
 	order := waittest.Receive(s.w.T, s.orders)
 	order.answer <- last
 	require.NoError(s.w, json.Unmarshal(order.body, into))
-}
-
-// StartTransfers is StartTasks for a table of transfers.
-func (w *World) StartTransfers(table *transfers.Table) (awaitQueued func()) {
-	return w.StartTasks(table)
 }
 
 // StartTasks starts a controller's background tasks, and returns a function that waits until they queue an object.
