@@ -262,15 +262,15 @@ FUZZ_TARGETS := FuzzValidateSandboxAcquire FuzzSandboxTouch FuzzValidateSandboxR
 .PHONY: fuzz
 fuzz: ## Send random bodies, Dockerfiles, DNS queries and certificate stores to what decodes and validates them, each kind for FUZZ_TIME=10m
 	for target in $(FUZZ_TARGETS); do go test ./apis/sandbox/validation -run='^$$' -fuzz="^$$target\$$" -fuzztime=$(or $(FUZZ_TIME),10m) || exit 1; done
-	go test ./pkg/dockerfile -run='^$$' -fuzz=FuzzConvert -fuzztime=$(or $(FUZZ_TIME),10m)
-	go test ./internal/nameserver -run='^$$' -fuzz=FuzzRespond -fuzztime=$(or $(FUZZ_TIME),10m)
+	go test ./registry/sandboxbuild/internal/dockerfile -run='^$$' -fuzz=FuzzConvert -fuzztime=$(or $(FUZZ_TIME),10m)
+	go test ./internal/protocol/nameserver -run='^$$' -fuzz=FuzzRespond -fuzztime=$(or $(FUZZ_TIME),10m)
 	go test ./pkg/egress -run='^$$' -fuzz=FuzzOnlyAllowedNames -fuzztime=$(or $(FUZZ_TIME),10m)
 	go test ./pkg/egress/internal/redact -run='^$$' -fuzz=FuzzStream -fuzztime=$(or $(FUZZ_TIME),10m)
 	go test ./pkg/toolserver/internal/systemtrust -run='^$$' -fuzz=FuzzWithout -fuzztime=$(or $(FUZZ_TIME),10m)
 
 .PHONY: test-files
 test-files: ## Kill copies, promotions, proposals, merges and undos between system calls, and count what was lost (KILLS=5000; SEED=n to replay)
-	go test -count=1 -timeout 60m -v ./pkg/files -run='^TestKills' -kills=$(or $(KILLS),5000) -seed=$(or $(SEED),0)
+	go test -count=1 -timeout 60m -v ./pkg/workspace -run='^TestKills' -kills=$(or $(KILLS),5000) -seed=$(or $(SEED),0)
 
 .PHONY: chaos
 chaos: test-cluster ## Run test-chaos with every fault (ROUNDS=n times), and print what each cost: long

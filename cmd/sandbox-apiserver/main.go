@@ -14,9 +14,9 @@ import (
 	_ "k8s.io/component-base/logs/json/register" // --logging-format=json
 	"k8s.io/component-base/term"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/flagerrors"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/version"
 	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver"
-	"github.com/altairalabs/omnia-sandboxes/pkg/flagerrors"
-	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 )
 
 func main() {

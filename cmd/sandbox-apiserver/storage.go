@@ -13,8 +13,8 @@ import (
 	"k8s.io/component-base/term"
 	"k8s.io/utils/clock"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/server/etcd"
 	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver"
-	"github.com/altairalabs/omnia-sandboxes/pkg/etcd"
 )
 
 const (

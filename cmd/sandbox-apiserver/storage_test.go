@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/server/etcd"
 	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver"
-	"github.com/altairalabs/omnia-sandboxes/pkg/etcd"
 )
 
 // run runs a command as main does, and returns its output.

@@ -10,9 +10,9 @@ import (
 	"os/signal"
 	"syscall"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/version"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/browsersession"
 	"github.com/altairalabs/omnia-sandboxes/pkg/browser"
-	"github.com/altairalabs/omnia-sandboxes/pkg/browsersession"
-	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 )
 
 func main() {

@@ -13,9 +13,9 @@ import (
 
 	_ "golang.org/x/crypto/x509roots/fallback"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/version"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/rules"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress"
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
-	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 )
 
 func main() {

@@ -12,8 +12,8 @@ import (
 	"k8s.io/klog/v2"
 	"k8s.io/klog/v2/textlogger"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/version"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/server"
-	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 )
 
 func main() {

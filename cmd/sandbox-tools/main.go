@@ -15,12 +15,12 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/tarshim"
-	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
-	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/version"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/canary"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver"
-	"github.com/altairalabs/omnia-sandboxes/pkg/version"
-	"github.com/altairalabs/omnia-sandboxes/pkg/wrapper"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/tarshim"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/wrapper"
 )
 
 const usage = `usage: sandbox-tools serve [--addr=:PORT] [--workdir=DIR] [--shell=NAME] [--default-timeout=DURATION]

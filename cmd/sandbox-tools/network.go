@@ -12,11 +12,11 @@ import (
 	"os"
 	"strings"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/nameserver"
-	"github.com/altairalabs/omnia-sandboxes/internal/podroutes"
-	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
-	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/canary"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/trust"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/nameserver"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/podroutes"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 )
 
 // network is what prepare or serve waits for, and what probe tries.

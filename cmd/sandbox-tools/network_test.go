@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
-	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/canary"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/trust"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 )
 
 func TestPrepare_TheWaitEnds(t *testing.T) {

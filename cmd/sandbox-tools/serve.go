@@ -9,12 +9,12 @@ import (
 	"strconv"
 	"syscall"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/disklimit"
-	"github.com/altairalabs/omnia-sandboxes/internal/nameserver"
-	"github.com/altairalabs/omnia-sandboxes/internal/podroutes"
-	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
-	"github.com/altairalabs/omnia-sandboxes/internal/volumecheck"
-	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/canary"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/disklimit"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/nameserver"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/podroutes"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/poduse"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/volumecheck"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver"
 )
 

@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/agentapi"
-	"github.com/altairalabs/omnia-sandboxes/pkg/browsersession"
-	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/agentapi"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/browsersession"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 )
 
 // browserSessions is what prepare asks the server for.

@@ -14,12 +14,12 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/agentapi"
-	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
-	"github.com/altairalabs/omnia-sandboxes/pkg/diff/handover"
-	"github.com/altairalabs/omnia-sandboxes/pkg/files"
-	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/agentapi"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/canary"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/handover"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace"
 )
 
 const (
@@ -79,12 +79,12 @@ func runTask(command, volume, taskJSON string) (task.Answer, task.Details) {
 	syscall.Umask(0) // A directory then has its mode even if the process is killed right after creating it.
 	if command == task.CommandPrepare {
 		debug.SetMemoryLimit(prepareMemory)
-		return files.Run(context.Background(), command, volume, []byte(taskJSON), nil)
+		return workspace.Run(context.Background(), command, volume, []byte(taskJSON), nil)
 	}
 	debug.SetMemoryLimit(workspacePodMemory)
 	ctx, cancel := context.WithTimeout(context.Background(), workspacePodTime)
 	defer cancel()
-	return files.Run(ctx, command, volume, []byte(taskJSON), acceptServer)
+	return workspace.Run(ctx, command, volume, []byte(taskJSON), acceptServer)
 }
 
 // acceptServer waits for the server to relay a push or a pull.

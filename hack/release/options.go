@@ -16,7 +16,7 @@ import (
 const allPlatforms = "linux/amd64,linux/arm64,darwin/amd64,darwin/arm64,windows/amd64,windows/arm64"
 
 // versionFile has the version of the source, without a v.
-const versionFile = "pkg/version/VERSION"
+const versionFile = "internal/lib/version/VERSION"
 
 // options are the flags as they were given. Errors name them as the Makefile does.
 type options struct {

@@ -94,7 +94,7 @@ func (r *release) compile(ctx context.Context, progress io.Writer) error {
 
 func (r *release) compileProgram(ctx context.Context, program string, p platform, out string, progress io.Writer) error {
 	fmt.Fprintf(progress, "Compiling %s for %s/%s\n", program, p.os, p.arch)
-	target := image.Target{OS: p.os, Arch: p.arch, LinkerFlags: "-X " + module + "/pkg/version.Version=" + r.version}
+	target := image.Target{OS: p.os, Arch: p.arch, LinkerFlags: "-X " + module + "/internal/lib/version.Version=" + r.version}
 	return image.CompileFor(ctx, target, r.root, "./cmd/"+program, out)
 }
 

@@ -48,12 +48,12 @@ func tinySource(t *testing.T) options {
 	t.Helper()
 	root := t.TempDir()
 	require.NoError(t, os.CopyFS(root+"/manifests", os.DirFS("../../manifests")))
-	require.NoError(t, os.CopyFS(root+"/pkg/version", os.DirFS("../../pkg/version")))
+	require.NoError(t, os.CopyFS(root+"/internal/lib/version", os.DirFS("../../internal/lib/version")))
 	copyClients(t, root)
 	write(t, root+"/LICENSE", "the license\n")
 	write(t, root+"/go.mod", "module "+module+"\ngo 1.26\n")
 	for _, program := range []string{server, tools, egress, gateway, plugin} {
-		write(t, root+"/cmd/"+program+"/main.go", `package main; import "`+module+`/pkg/version"; func main() { println(version.Version) }`)
+		write(t, root+"/cmd/"+program+"/main.go", `package main; import "`+module+`/internal/lib/version"; func main() { println(version.Version) }`)
 	}
 	return options{root: root, version: "v0.2.0", platforms: "linux/" + runtime.GOARCH}
 }

@@ -13,7 +13,7 @@ import (
 	"k8s.io/client-go/discovery"
 	"k8s.io/klog/v2"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/policyparams"
+	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/policyparams"
 )
 
 // serviceAccountName is the name that the manifests and the chart give the server's ServiceAccount.

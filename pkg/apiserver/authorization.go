@@ -15,8 +15,8 @@ import (
 	authorizationclient "k8s.io/client-go/kubernetes/typed/authorization/v1"
 	"k8s.io/client-go/tools/clientcmd"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/renewals"
-	"github.com/altairalabs/omnia-sandboxes/registry/access"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/renewals"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
 )
 
 // authorizer asks the host cluster what a caller may do, as the generic server's authorizer does, but without its limit of 200 requests a second.

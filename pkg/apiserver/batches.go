@@ -23,7 +23,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/renewals"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/renewals"
 )
 
 // batches serves the gateway's batches of renewals, which are most of a busy server's requests. Each renewal is

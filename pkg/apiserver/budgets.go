@@ -12,9 +12,9 @@ import (
 	"k8s.io/apiserver/pkg/registry/rest"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
-	"github.com/altairalabs/omnia-sandboxes/internal/budget"
-	"github.com/altairalabs/omnia-sandboxes/registry/access"
-	"github.com/altairalabs/omnia-sandboxes/registry/txn"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/budget"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
 )
 
 // ordinaryMetadata is how much of an object's metadata is not charged, so that ordinary writes need no list.

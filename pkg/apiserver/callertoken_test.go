@@ -27,9 +27,9 @@ import (
 	clocktesting "k8s.io/utils/clock/testing"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
-	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
-	"github.com/altairalabs/omnia-sandboxes/registry/access"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/keys"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxkey"
 )
 

@@ -14,14 +14,14 @@ import (
 	"k8s.io/utils/clock"
 
 	generatedopenapi "github.com/altairalabs/omnia-sandboxes/generated/openapi"
-	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
-	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
-	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
-	"github.com/altairalabs/omnia-sandboxes/pkg/policyparams"
-	"github.com/altairalabs/omnia-sandboxes/pkg/renewals"
-	"github.com/altairalabs/omnia-sandboxes/pkg/version"
-	"github.com/altairalabs/omnia-sandboxes/registry/txn"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/version"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/preview"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/renewals"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/keystore"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
+	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/policyparams"
 )
 
 // Config is the configuration of a server.

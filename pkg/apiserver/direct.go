@@ -13,9 +13,9 @@ import (
 	"k8s.io/apiserver/pkg/authentication/authenticatorfactory"
 	"k8s.io/apiserver/pkg/authentication/request/x509"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
-	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
-	"github.com/altairalabs/omnia-sandboxes/registry/access"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/fairshare"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/headerlimit"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
 )
 
 // The Kubernetes API server limits its callers. But whoever reaches the server's port can also connect directly, without any credentials. So direct

@@ -14,9 +14,9 @@ import (
 	"k8s.io/apiserver/pkg/authentication/authenticatorfactory"
 	"k8s.io/apiserver/pkg/authentication/request/headerrequest"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
-	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
-	"github.com/altairalabs/omnia-sandboxes/registry/access"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/headerlimit"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
 )
 
 // trusts is a front proxy's CA that is loaded.

@@ -6,7 +6,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
 )
 
 // clusterDNS returns the configuration of the server's pod. A server outside the cluster knows none, because its

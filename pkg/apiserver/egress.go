@@ -16,13 +16,13 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
-	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
-	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
-	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
-	"github.com/altairalabs/omnia-sandboxes/pkg/podendpoint"
-	"github.com/altairalabs/omnia-sandboxes/pkg/version"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/version"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/canary"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/rules"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/podendpoint"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"k8s.io/apiserver/pkg/endpoints/handlers/responsewriters"
 	genericapiserver "k8s.io/apiserver/pkg/server"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/delegation"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/delegation"
 )
 
 // buildHandlerChain puts this server's own handlers around the generic server's chain. What limits callers comes before it, and so before

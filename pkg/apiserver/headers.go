@@ -7,7 +7,7 @@ import (
 
 	genericapiserver "k8s.io/apiserver/pkg/server"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/fairshare"
 )
 
 // The generic server reads a header of up to 1 MiB and 16,384 fields, because the front proxy sends a field for each

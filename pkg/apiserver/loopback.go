@@ -4,8 +4,8 @@ import (
 	"crypto/subtle"
 	"net/http"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
-	"github.com/altairalabs/omnia-sandboxes/registry/access"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/accounting"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
 )
 
 // markOwnRequests marks the requests of the server's controllers, which alone may write Sandboxes. It recognizes them by the loopback

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"k8s.io/apiserver/pkg/authentication/user"
 
-	"github.com/altairalabs/omnia-sandboxes/registry/access"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
 )
 
 func TestMarkOwnRequests_OnlyThoseWithTheLoopbackToken(t *testing.T) {

@@ -23,11 +23,11 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
-	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
-	"github.com/altairalabs/omnia-sandboxes/pkg/leadership"
-	"github.com/altairalabs/omnia-sandboxes/pkg/servingcert"
-	"github.com/altairalabs/omnia-sandboxes/pkg/version"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/version"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/preview"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/leadership"
+	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/servingcert"
 )
 
 const (

@@ -14,13 +14,13 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/etcd"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/keystore"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/storeguard"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
 	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/endings"
+	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/servingcert"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller"
-	"github.com/altairalabs/omnia-sandboxes/pkg/etcd"
-	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
-	"github.com/altairalabs/omnia-sandboxes/pkg/servingcert"
-	"github.com/altairalabs/omnia-sandboxes/pkg/storeguard"
-	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
 // apiServiceName is the APIService of the server's group.

@@ -19,22 +19,22 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned"
-	"github.com/altairalabs/omnia-sandboxes/internal/budget"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/budget"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/keystore"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/portproxy"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/sharing"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
 	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/endings"
-	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
-	"github.com/altairalabs/omnia-sandboxes/pkg/neighbours"
-	"github.com/altairalabs/omnia-sandboxes/pkg/podendpoint"
-	"github.com/altairalabs/omnia-sandboxes/pkg/portproxy"
+	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/neighbours"
+	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/podendpoint"
 	"github.com/altairalabs/omnia-sandboxes/registry/connection"
 	"github.com/altairalabs/omnia-sandboxes/registry/governance"
 	"github.com/altairalabs/omnia-sandboxes/registry/records"
-	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
+	sandboxregistry "github.com/altairalabs/omnia-sandboxes/registry/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim/storage"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclass"
-	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxkey"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxpool"
-	"github.com/altairalabs/omnia-sandboxes/registry/sharing"
-	"github.com/altairalabs/omnia-sandboxes/registry/txn"
 )
 
 // Server serves the sandbox.omnia group.
@@ -42,8 +42,8 @@ type Server struct {
 	Generic *genericapiserver.GenericAPIServer
 
 	neighbours *neighbours.Reader
-	claims     *sandboxclaim.Storage
-	free       *sandboxes.Free
+	claims     *storage.Storage
+	free       *sandboxregistry.Free
 	versions   *records.Versions
 	snapshots  *records.Snapshots
 	governance *governance.Storage
@@ -93,7 +93,7 @@ func (c *Config) New() (*Server, error) {
 }
 
 // addResources builds the registries of sandboxes, and installs them beside these resources.
-func (s *Server) addResources(c *Config, completed genericapiserver.CompletedConfig, resources map[string]rest.Storage) (*sandboxclaim.Storage, error) {
+func (s *Server) addResources(c *Config, completed genericapiserver.CompletedConfig, resources map[string]rest.Storage) (*storage.Storage, error) {
 	classes, err := sandboxclass.NewNamespacedREST(Scheme, completed.RESTOptionsGetter, c.ClassPodKeys...)
 	if err != nil {
 		return nil, err
@@ -103,7 +103,7 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 		return nil, err
 	}
 	shared := sharing.Options(completed.RESTOptionsGetter)
-	boxes, err := sandboxes.NewStorage(Scheme, shared, c.Etcd, c.Clock, c.StoreSince)
+	boxes, err := sandboxregistry.NewStorage(Scheme, shared, c.Etcd, c.Clock, c.StoreSince)
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +145,7 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 	}
 	c.credentials.keys, c.credentials.ring = callerKeys, c.Keys.Ring
 	namespaces := c.Generic.SharedInformerFactory.Core().V1().Namespaces().Lister()
-	claims, err := sandboxclaim.NewStorage(sandboxclaim.Config{
+	claims, err := storage.NewStorage(storage.Config{
 		Scheme: Scheme, RESTOptions: shared, Etcd: c.Etcd, Clock: c.Clock, Neighbours: s.neighbours, Workspaces: workspaces,
 		Classes: sandboxclass.Finder{Namespaced: classes, ClusterWide: clusterClasses, Namespaces: namespaces}.Find,
 		Free:    boxes.Free, Pools: pools.Pools.ExistsFor, Pods: boxes.PodFinder(c.Host.CoreV1()), Connections: connections.Find, Keys: c.Keys.Ring,
@@ -217,7 +217,7 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 	return claims, s.install(claims, resources)
 }
 
-func (s *Server) install(claims *sandboxclaim.Storage, resources map[string]rest.Storage) error {
+func (s *Server) install(claims *storage.Storage, resources map[string]rest.Storage) error {
 	group := genericapiserver.NewDefaultAPIGroupInfo(sandbox.GroupName, Scheme, runtime.NewParameterCodec(Scheme), Codecs)
 	group.NegotiatedSerializer = withoutProtobuf{Codecs}
 	group.VersionedResourcesStorageMap[v1alpha1.SchemeGroupVersion.Version] = resources

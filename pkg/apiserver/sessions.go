@@ -11,15 +11,15 @@ import (
 	genericapiserver "k8s.io/apiserver/pkg/server"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/attest"
-	"github.com/altairalabs/omnia-sandboxes/pkg/broker"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
-	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
-	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
-	"github.com/altairalabs/omnia-sandboxes/pkg/usage"
-	"github.com/altairalabs/omnia-sandboxes/registry/agentsessions"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/attest"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/usage"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/broker"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/keystore"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/sharing"
+	"github.com/altairalabs/omnia-sandboxes/registry/agentsession"
 	"github.com/altairalabs/omnia-sandboxes/registry/governance"
-	"github.com/altairalabs/omnia-sandboxes/registry/sharing"
 )
 
 // minTokenTTL leaves two minutes after a renewal at 80%. The kubelet shows a changed Secret within 90 seconds.
@@ -112,7 +112,7 @@ func (s *Server) sessionResources(c *Config, completed genericapiserver.Complete
 	if s.governance, err = governance.NewStorage(Scheme, completed.RESTOptionsGetter, rights); err != nil {
 		return nil, err
 	}
-	sessions, err := agentsessions.NewREST(agentsessions.Config{
+	sessions, err := agentsession.NewREST(agentsession.Config{
 		Scheme: Scheme, RESTOptions: sharing.Options(completed.RESTOptionsGetter), Etcd: c.Etcd,
 		Governance: s.governance, Authorizer: rights, Clock: c.Clock, DefaultTTL: c.Sessions.DefaultTTL,
 	})

@@ -11,10 +11,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/units"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
-	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
-	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
-	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim/storage"
 )
 
 // SnapshotOptions are the options of snapshots. The help of their flags describes them.
@@ -83,9 +83,9 @@ func (o *SnapshotOptions) forControllers() setup.Snapshots {
 	return setup.Snapshots{SnapshotLimits: limits, TokenFile: o.TokenFile}
 }
 
-func (c *Config) uploads() sandboxclaim.Uploads {
+func (c *Config) uploads() storage.Uploads {
 	store := func(ctx context.Context) (snapshotapi.Client, error) {
 		return c.Snapshots.StoreAt(c.Host.CoreV1().Services(c.Namespace).Get(ctx, snapshotapi.StoreName, metav1.GetOptions{}))
 	}
-	return sandboxclaim.Uploads{Limits: c.Snapshots.SnapshotLimits, Store: store, Revoked: c.credentials.revoked}
+	return storage.Uploads{Limits: c.Snapshots.SnapshotLimits, Store: store, Revoked: c.credentials.revoked}
 }

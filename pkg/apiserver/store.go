@@ -12,7 +12,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/utils/clock"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/storeguard"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/storeguard"
 )
 
 // StoreOptions configure the check that etcd still holds the server's store (pkg/storeguard).

@@ -16,9 +16,9 @@ import (
 	genericapiserver "k8s.io/apiserver/pkg/server"
 	"k8s.io/client-go/rest"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/spans/otlptest"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller"
-	"github.com/altairalabs/omnia-sandboxes/pkg/spans/otlptest"
-	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 func TestTracingConfig_InvalidFile_TheErrorNamesTheFlag(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"k8s.io/client-go/tools/cache"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/cachetrim"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/cachetrim"
 )
 
 // volumeClaimFinder caches the PersistentVolumeClaims that sandboxes may mount, so that an acquire which a pool serves

@@ -15,7 +15,7 @@ import (
 	"k8s.io/client-go/informers"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/policyparams"
+	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/policyparams"
 )
 
 // ignoreWebhooks hides the webhooks with these names from the admission plugins. It must be called before the informers start.

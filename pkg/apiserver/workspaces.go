@@ -17,15 +17,15 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/units"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
-	"github.com/altairalabs/omnia-sandboxes/pkg/delegation"
-	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
-	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
-	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
-	"github.com/altairalabs/omnia-sandboxes/pkg/neighbours"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/mounts"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/delegation"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/neighbours"
 	"github.com/altairalabs/omnia-sandboxes/registry/records"
-	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
-	"github.com/altairalabs/omnia-sandboxes/registry/sandboxes"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim/storage"
 )
 
 // WorkspaceOptions are the options of workspaces, mounts and promotions. The help of their flags describes them.
@@ -115,8 +115,8 @@ func (o *WorkspaceOptions) forControllers() setup.Workspaces {
 }
 
 // newWorkspaces builds the registries of workspaces, and what else claims need for their mounts.
-func (c *Config) newWorkspaces(getter generic.RESTOptionsGetter, boxes *sandboxes.Storage,
-	in records.Surroundings) (out sandboxclaim.Workspaces, err error) {
+func (c *Config) newWorkspaces(getter generic.RESTOptionsGetter, boxes *sandbox.Storage,
+	in records.Surroundings) (out storage.Workspaces, err error) {
 	out.Sandboxes, out.Users = boxes.Find, delegation.New(c.Workspaces.Issuer, c.Workspaces.JWKS, clock.RealClock{})
 	if out.Roles, err = c.Workspaces.roles(); err != nil {
 		return out, err

@@ -16,7 +16,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/graceful"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/httpx"
 )
 
 // shutdownTimeout is how long the last answers may take to be sent.
@@ -71,7 +71,7 @@ func list(value string) []string {
 // serve serves until ctx ends.
 func serve(ctx context.Context, listener net.Listener, handler http.Handler) error {
 	quiet := slog.NewLogLogger(slog.DiscardHandler, slog.LevelError) // the kubelet's probe fails a handshake each second
-	return graceful.Serve(ctx, &http.Server{Handler: handler, ReadHeaderTimeout: 10 * time.Second, ErrorLog: quiet}, listener, shutdownTimeout)
+	return httpx.ServeGracefully(ctx, &http.Server{Handler: handler, ReadHeaderTimeout: 10 * time.Second, ErrorLog: quiet}, listener, shutdownTimeout)
 }
 
 func healthy() *http.ServeMux {

@@ -20,9 +20,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
-	"github.com/altairalabs/omnia-sandboxes/pkg/agentapi"
-	"github.com/altairalabs/omnia-sandboxes/pkg/browsersession"
-	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/keys"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/agentapi"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/browsersession"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 	"github.com/chromedp/cdproto/storage"
 	"github.com/chromedp/chromedp"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/browsersession"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/browsersession"
 )
 
 // capture gives the cookies and the local storage of these domains.

@@ -24,10 +24,9 @@ import (
 	"github.com/chromedp/chromedp/kb"
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/browsersession"
-	"github.com/altairalabs/omnia-sandboxes/pkg/stateless"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
-	"github.com/altairalabs/omnia-sandboxes/pkg/version"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/version"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/browsersession"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/mcpserver"
 )
 
 var (
@@ -52,7 +51,7 @@ type tools struct {
 	*Options
 	tabs     *tabs
 	turn     chan struct{} // full while an action runs
-	requests stateless.Requests
+	requests mcpserver.StatelessRequests
 }
 
 func (o *Options) serveTools(ctx context.Context) error {
@@ -122,24 +121,24 @@ type (
 )
 
 func (t *tools) handler() http.Handler {
-	server := toolschema.Wrap(mcp.NewServer(&mcp.Implementation{Name: "sandbox-browser", Version: version.Version}, &mcp.ServerOptions{
+	server := mcpserver.Wrap(mcp.NewServer(&mcp.Implementation{Name: "sandbox-browser", Version: version.Version}, &mcp.ServerOptions{
 		Instructions: "A browser that reaches only the hosts of its Connection. Each tool answers with the page's text, in which [1], [2] and so on mark what can be clicked or typed into.",
 		Capabilities: &mcp.ServerCapabilities{Tools: &mcp.ToolCapabilities{}},
 	}))
 	readOnly := &mcp.ToolAnnotations{ReadOnlyHint: true}
-	toolschema.Add(server, &mcp.Tool{Name: "navigate", Description: "Open a page."}, acting(t, navigate))
-	toolschema.Add(server, &mcp.Tool{Name: "click", Description: "Click a link, a button or a checkbox."}, acting(t, click))
-	toolschema.Add(server, &mcp.Tool{Name: "type", Description: "Fill in a field, or choose an option."}, acting(t, fill))
-	toolschema.Add(server, &mcp.Tool{Name: "press_key", Description: "Press a key."}, acting(t, press))
-	toolschema.Add(server, &mcp.Tool{Name: "go_back", Description: "Go back to the previous page, or close the window if it has none."},
+	mcpserver.AddTool(server, &mcp.Tool{Name: "navigate", Description: "Open a page."}, acting(t, navigate))
+	mcpserver.AddTool(server, &mcp.Tool{Name: "click", Description: "Click a link, a button or a checkbox."}, acting(t, click))
+	mcpserver.AddTool(server, &mcp.Tool{Name: "type", Description: "Fill in a field, or choose an option."}, acting(t, fill))
+	mcpserver.AddTool(server, &mcp.Tool{Name: "press_key", Description: "Press a key."}, acting(t, press))
+	mcpserver.AddTool(server, &mcp.Tool{Name: "go_back", Description: "Go back to the previous page, or close the window if it has none."},
 		acting(t, func(context.Context, struct{}) error { return t.tabs.back() }))
-	toolschema.Add(server, &mcp.Tool{Name: "answer_dialog", Description: "Answer the page's alert, confirm or prompt."},
+	mcpserver.AddTool(server, &mcp.Tool{Name: "answer_dialog", Description: "Answer the page's alert, confirm or prompt."},
 		acting(t, func(_ context.Context, in dialogArgs) error { return t.tabs.answer(in.Accept, in.Text) }))
-	toolschema.Add(server, &mcp.Tool{Name: "read_page", Description: "Read the page again, or more of a long one.", Annotations: readOnly},
+	mcpserver.AddTool(server, &mcp.Tool{Name: "read_page", Description: "Read the page again, or more of a long one.", Annotations: readOnly},
 		func(_ context.Context, _ *mcp.CallToolRequest, in readArgs) (*mcp.CallToolResult, any, error) {
 			return t.read(in.Offset)
 		})
-	toolschema.Add(server, &mcp.Tool{Name: "screenshot", Description: "Take a screenshot of the window.", Annotations: readOnly}, t.screenshot)
+	mcpserver.AddTool(server, &mcp.Tool{Name: "screenshot", Description: "Take a screenshot of the window.", Annotations: readOnly}, t.screenshot)
 	serveMCP := mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return server.Server },
 		&mcp.StreamableHTTPOptions{Stateless: true, DisableLocalhostProtection: true})
 	mux := healthy()

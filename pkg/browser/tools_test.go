@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema/schematest"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/mcpserver/schematest"
 )
 
 func TestSchemas_SuitEveryProvider(t *testing.T) {

@@ -21,7 +21,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned"
-	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
 )
 
 // script is a transport that gives its answers in turn; the last one stands. Each is the status of a body, a refusal or a connection's error.

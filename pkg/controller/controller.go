@@ -36,31 +36,30 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
-	"github.com/altairalabs/omnia-sandboxes/internal/fairqueue"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/accounting"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/agentsessions"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/browsersessions"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/builds"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/cachetrim"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/claim"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/enforcement"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/keys"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/cachetrim"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/fairqueue"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/leadership"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/spans"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/agentsessions"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/browsersessions"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/builds"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/capacity"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/claim"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/issuer"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/probes"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/proxies"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/reschedule"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/sandboxes"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/snapshots"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/sweeper"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/tenants"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/issuer"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/places"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/probes"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/proxies"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/reschedule"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sandboxes"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/snapshots"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/sweeper"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/toolregistry"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/workspace"
-	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
-	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
-	"github.com/altairalabs/omnia-sandboxes/pkg/leadership"
-	"github.com/altairalabs/omnia-sandboxes/pkg/spans"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/toolregistry"
+	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/workspace"
 )
 
 const (
@@ -208,14 +207,14 @@ func addControllers(ctx context.Context, to setup.Clusters) error {
 	if err := setup.Fill(ctx, to.Host.Cache, &omniav1alpha1.AgentRuntime{}, &corev1.Service{}); err != nil {
 		return err
 	}
-	if err := places.Add(ctx, to); err != nil {
+	if err := capacity.Add(ctx, to); err != nil {
 		return err
 	}
 	egress, err := proxies.Add(ctx, to)
 	if err != nil {
 		return err
 	}
-	prober, err := enforcement.Add(to)
+	prober, err := probes.AddEnforcement(to)
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/utils/clock"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/leadership"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/leadership"
 )
 
 // endsWithin is how long the controllers may take to end with their context.

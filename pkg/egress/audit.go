@@ -11,7 +11,7 @@ import (
 
 	"code.dny.dev/ssrf"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/rules"
 )
 
 // announceAfter is after how long something that is still open gets a first line, because the proxy may end before it does.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/rules"
 )
 
 // sourceWait is for how long an unknown address waits for the server to say whose it is.

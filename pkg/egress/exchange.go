@@ -15,9 +15,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/headerlimit"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/rules"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/internal/redact"
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
-	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 )
 
 // exchange is a request that is allowed. It is also the writer of its answer.

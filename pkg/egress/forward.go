@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/rules"
 )
 
 // notInPath matches what must be encoded in a path. If that has any of it, net/url encodes all of it anew, and turns %2F into a slash.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/rules"
 	"github.com/altairalabs/omnia-sandboxes/pkg/egress/internal/redact"
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
 )
 
 var (

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/rules"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/trust"
 )
 
 func idle(set *rules.Set) { set.Idle, set.Sources = set.Sources, nil }

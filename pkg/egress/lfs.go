@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/rules"
 )
 
 // A Git LFS server answers a batch request with the URL of each transfer, and the headers to send there. Gitea puts the request's own

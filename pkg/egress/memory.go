@@ -5,8 +5,8 @@ import (
 	"net"
 	"net/netip"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
-	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/fairshare"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/rules"
 )
 
 // All sandboxes of a replica share its memory. Each connection and request is charged for the most that a hostile peer can make it hold.

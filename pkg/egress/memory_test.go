@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/test/bufconn"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
-	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/fairshare"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/rules"
 )
 
 // endless is a host whose download has no end. The body follows the headers a moment later: httputil.ReverseProxy flushes those in a goroutine,

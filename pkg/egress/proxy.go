@@ -14,11 +14,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
-	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
-	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/headerlimit"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/keys"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/canary"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/rules"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/trust"
 )
 
 // The limits of one sandbox at one replica.

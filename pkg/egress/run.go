@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/canary"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/rules"
 )
 
 const (

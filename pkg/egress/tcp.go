@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/rules"
 )
 
 // tcpIdleTimeout is long, because shells and database sessions are silent for hours. Keep-alives find a dead peer.

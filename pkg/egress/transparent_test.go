@@ -18,8 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/test/bufconn"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/rules"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/trust"
 )
 
 const anyHost = "any.example.com"

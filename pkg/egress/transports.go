@@ -14,8 +14,8 @@ import (
 
 	"code.dny.dev/ssrf"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
-	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/headerlimit"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/rules"
 )
 
 // dialRooted adds a trailing dot to the name. Without it, the cluster's search domains would be tried first.

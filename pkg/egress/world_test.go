@@ -24,8 +24,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/test/bufconn"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
-	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/keys"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/rules"
 )
 
 const (

@@ -15,8 +15,8 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
-	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 func (w *world) acquire(body string) string {

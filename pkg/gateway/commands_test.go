@@ -21,10 +21,10 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/keys"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
-	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
-	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 // The packages send commands and file calls as streams. These tests check that those get what a tool call gets.

@@ -27,10 +27,10 @@ import (
 	"k8s.io/client-go/transport"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/mcpserver"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
-	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/upstream"
-	"github.com/altairalabs/omnia-sandboxes/pkg/stateless"
-	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/internal/mcpapi/upstream"
 )
 
 func TestClientsOfEachRevision_CallServersOfEachKind(t *testing.T) {
@@ -79,11 +79,11 @@ func TestClientsOfEachRevision_CallServersOfEachKind(t *testing.T) {
 func TestProgressPingsAndCancellations_OnBothTransports(t *testing.T) {
 	for query, serve := range map[string]func(*mcp.Server) http.Handler{"": stateful, "?transport=sse": overSSE} {
 		w := newWorld(t, serve)
-		hangs := w.begin(query, toolCall("hang"), stateless.SessionHeader, "client")
+		hangs := w.begin(query, toolCall("hang"), mcpserver.SessionHeader, "client")
 		waittest.Receive(t, w.running)
 		assert.Regexp(t, `(?s)("stream":"stdout"},"progressToken":"p","progress":\d.*){3}"Calls":1`, w.post(query, toolCall("count")))
 		assert.Contains(t, w.post(query, toolCall("ask")), `"ping":"\u003cnil`)
-		w.post(query, `{"jsonrpc":"2.0","method":"notifications/cancelled","params":{"requestId":7}}`, stateless.SessionHeader, "client")
+		w.post(query, `{"jsonrpc":"2.0","method":"notifications/cancelled","params":{"requestId":7}}`, mcpserver.SessionHeader, "client")
 		waittest.Receive(t, w.cancelled)
 		assert.NotContains(t, waittest.Receive(t, hangs), "progress",
 			"it hears nothing of another call with the same token")
@@ -242,14 +242,14 @@ func TestHalfALargeEvent_IsNotKeptOnceItsCallerHasGone(t *testing.T) {
 			}
 		})
 	})
-	w.begin("?transport=sse", toolCall("hang"), stateless.SessionHeader, "client")
+	w.begin("?transport=sse", toolCall("hang"), mcpserver.SessionHeader, "client")
 	waittest.Receive(t, w.running)
 	stream := latest.Load()
 	waittest.Call(t, func() {
 		_, err := io.WriteString(stream, strings.Repeat("x", 15<<20))
 		assert.NoError(t, err, "it is read while its caller waits")
 	})
-	w.post("", `{"jsonrpc":"2.0","method":"notifications/cancelled","params":{"requestId":7}}`, stateless.SessionHeader, "client")
+	w.post("", `{"jsonrpc":"2.0","method":"notifications/cancelled","params":{"requestId":7}}`, mcpserver.SessionHeader, "client")
 	waittest.Receive(t, stream.ended)
 }
 

@@ -14,13 +14,13 @@ import (
 	"k8s.io/utils/clock"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/renewals"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
-	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/e2b"
-	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/edge"
-	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/mcpapi"
-	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/native"
-	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/streams"
-	"github.com/altairalabs/omnia-sandboxes/pkg/renewals"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/internal/e2b"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/internal/edge"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/internal/mcpapi"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/internal/native"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/internal/streams"
 )
 
 const (

@@ -15,8 +15,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
-	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/mcpserver"
 )
 
 const evicted = "It was evicted. All processes and files from before are gone."
@@ -29,15 +29,15 @@ func (w *world) disrupt(reason string) {
 
 // withOurTools adds a tool whose schema declares the notice, and one that fails. They are on the last page of the list.
 func withOurTools(*mcp.Server) http.Handler {
-	server := toolschema.Wrap(mcp.NewServer(&mcp.Implementation{Name: "sandbox"}, &mcp.ServerOptions{PageSize: 1}))
+	server := mcpserver.Wrap(mcp.NewServer(&mcp.Implementation{Name: "sandbox"}, &mcp.ServerOptions{PageSize: 1}))
 	type out struct{ Calls int }
 	mcp.AddTool(server.Server, &mcp.Tool{Name: "foreign"}, func(context.Context, *mcp.CallToolRequest, any) (*mcp.CallToolResult, out, error) {
 		return nil, out{1}, nil
 	})
-	toolschema.Add(server, &mcp.Tool{Name: "ours"}, func(context.Context, *mcp.CallToolRequest, struct{}) (*mcp.CallToolResult, out, error) {
+	mcpserver.AddTool(server, &mcp.Tool{Name: "ours"}, func(context.Context, *mcp.CallToolRequest, struct{}) (*mcp.CallToolResult, out, error) {
 		return nil, out{1}, nil
 	})
-	toolschema.Add(server, &mcp.Tool{Name: "fails"}, func(context.Context, *mcp.CallToolRequest, struct{}) (*mcp.CallToolResult, out, error) {
+	mcpserver.AddTool(server, &mcp.Tool{Name: "fails"}, func(context.Context, *mcp.CallToolRequest, struct{}) (*mcp.CallToolResult, out, error) {
 		return nil, out{}, errors.New("no such file")
 	})
 	return stateful(server.Server)

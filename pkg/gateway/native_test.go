@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/preview"
 )
 
 func TestNativeActions_ReadTheirOwnFields_AndAcceptThoseOfTheOthers(t *testing.T) {

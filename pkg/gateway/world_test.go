@@ -27,7 +27,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
 )
 
 const (

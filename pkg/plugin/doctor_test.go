@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/doctor"
+	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/doctor"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cmd/diagnose"
 )
 

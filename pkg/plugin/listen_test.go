@@ -14,9 +14,9 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cli"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
-	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 func TestMCP_Attached_PrintsOneLine_AndServesUntilItsInputCloses(t *testing.T) {

@@ -22,7 +22,8 @@ import (
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/flagerrors"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/flagerrors"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/version"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cli"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cmd/access"
@@ -34,7 +35,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cmd/snapshots"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cmd/web"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/terminal"
-	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 )
 
 // interrupted is the exit code after Ctrl-C, as in a shell.

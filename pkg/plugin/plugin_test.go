@@ -18,7 +18,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/doctor/doctortest"
+	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/doctortest"
 )
 
 func asIs(*world)        {}

@@ -15,8 +15,8 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/files"
-	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace"
 )
 
 // proposalServer reviews the proposal p with the real code of a workspace pod, and records whether it is approved.
@@ -50,7 +50,7 @@ func (s *proposalServer) sh(script string) {
 func (s *proposalServer) runTask(command string, what any) {
 	encoded, err := json.Marshal(what)
 	assert.NoError(s.t, err)
-	s.answer, s.details = files.Run(s.t.Context(), command, s.volume, encoded, nil)
+	s.answer, s.details = workspace.Run(s.t.Context(), command, s.volume, encoded, nil)
 	assert.Empty(s.t, s.answer.Message)
 }
 

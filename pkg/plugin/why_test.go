@@ -13,8 +13,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
-	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/accounting"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 )
 
 func TestWhy_APendingClaim_SaysWhetherItsClassHasChanged(t *testing.T) {

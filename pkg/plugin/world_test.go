@@ -28,9 +28,9 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/doctor/doctortest"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cli"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
+	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/doctortest"
 )
 
 // world is the plugin in a namespace with the runtime my-agent, its sandbox shell, and the Bound claim a, whose pod is box-0. A test changes it before

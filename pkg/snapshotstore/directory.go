@@ -11,7 +11,7 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 )
 
 // partialPrefix begins the name of an unfinished archive. No namespace has such a name.

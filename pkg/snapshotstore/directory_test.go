@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotstore/storetest"
 )
 

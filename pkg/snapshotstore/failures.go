@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 )
 
 // explain returns what the server, and so a tenant, is told about a failed order. The text of an error that is not a

@@ -15,8 +15,8 @@ import (
 	"k8s.io/klog/v2"
 	"k8s.io/utils/clock"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
-	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/fairshare"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 )
 
 const (

@@ -14,9 +14,9 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
-	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
-	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/headerlimit"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/poduse"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 )
 
 // maxQuoteBytes is how much of a pod's own text an error includes.

@@ -13,11 +13,11 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/klog/v2"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
-	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
-	"github.com/altairalabs/omnia-sandboxes/pkg/graceful"
-	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
-	"github.com/altairalabs/omnia-sandboxes/pkg/version"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/fairshare"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/httpx"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/version"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 )
 
 const (
@@ -121,5 +121,5 @@ func serve(ctx context.Context, listener net.Listener, handler http.Handler) err
 		IdleTimeout:    time.Minute,
 	}
 	limited := fairshare.Listener(listener, maxConnections, func(string) bool { return true })
-	return graceful.Serve(ctx, web, limited, drainTimeout)
+	return httpx.ServeGracefully(ctx, web, limited, drainTimeout)
 }

@@ -16,10 +16,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotstore"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotstore/storetest"
-	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 // These tests have the failures that a real service does not produce on demand. test/snapshotstore uses a real one.

@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 )
 
 // storageTimeout bounds a call to the storage that no order can cancel.

@@ -14,10 +14,10 @@ import (
 	"github.com/stretchr/testify/require"
 	clocktesting "k8s.io/utils/clock/testing"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotstore"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotstore/storetest"
-	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 // slowLink accepts connections on which, as far as deadlines are concerned, each KiB takes a second.

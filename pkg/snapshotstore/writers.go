@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 )
 
 // writers lets one order at a time change an archive.

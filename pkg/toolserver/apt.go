@@ -11,9 +11,9 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/trust"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 )
 
 // aptFolders are where apt downloads. An image in which apt has run has them empty, and they belong to the user _apt.

@@ -6,13 +6,13 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema/schematest"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/mcpserver"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/mcpserver/schematest"
 )
 
 func TestSchemas_SuitEveryProvider_AndDeclareTheNotice(t *testing.T) {
 	for _, tool := range schematest.Check(t, newSandbox(t).handler(t.Context())) {
-		assert.Contains(t, tool.OutputSchema.(map[string]any)["properties"], toolschema.NoticeField, tool.Name)
+		assert.Contains(t, tool.OutputSchema.(map[string]any)["properties"], mcpserver.NoticeField, tool.Name)
 	}
 }
 

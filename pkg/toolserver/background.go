@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/clip"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/front"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/mcpserver"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/clip"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/front"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 )
 
 const (
@@ -34,7 +34,7 @@ type startInput struct {
 }
 
 // Rewrite accepts env as an object, as run_command does.
-func (startInput) Rewrite(arguments toolschema.Arguments) error { return rewriteEnv(arguments) }
+func (startInput) Rewrite(arguments mcpserver.Arguments) error { return rewriteEnv(arguments) }
 
 type checkInput struct {
 	PID         int     `json:"pid,omitempty" jsonschema:"from start_process; leave it out to list the running processes"`

@@ -12,9 +12,9 @@ import (
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/clip"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/interpreter"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/mcpserver"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/clip"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/interpreter"
 )
 
 const (
@@ -39,7 +39,7 @@ type codeInput struct {
 }
 
 // Rewrite lets a call that only restarts leave the code out.
-func (*codeInput) Rewrite(arguments toolschema.Arguments) error {
+func (*codeInput) Rewrite(arguments mcpserver.Arguments) error {
 	if arguments["restart"] != nil && arguments["code"] == nil {
 		arguments["code"] = ""
 	}

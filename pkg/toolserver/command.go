@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/gitbaseline"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/front"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/mcpserver"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/front"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/gitbaseline"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 )
 
 const (
@@ -33,7 +33,7 @@ type commandInput struct {
 
 // Rewrite accepts command as a list, and env as an object. The schema has env as a list, because OpenAI's strict mode cannot describe an
 // object with any keys.
-func (commandInput) Rewrite(arguments toolschema.Arguments) error {
+func (commandInput) Rewrite(arguments mcpserver.Arguments) error {
 	if list, ok := arguments["command"].([]any); ok && arguments["args"] == nil {
 		arguments["args"] = list
 		delete(arguments, "command")
@@ -41,14 +41,14 @@ func (commandInput) Rewrite(arguments toolschema.Arguments) error {
 	return rewriteEnv(arguments)
 }
 
-func rewriteEnv(arguments toolschema.Arguments) error {
-	variables, ok := toolschema.Unquoted(arguments["env"]).(map[string]any)
+func rewriteEnv(arguments mcpserver.Arguments) error {
+	variables, ok := mcpserver.Unquoted(arguments["env"]).(map[string]any)
 	if !ok {
 		return nil
 	}
 	list := []any{}
 	for _, name := range slices.Sorted(maps.Keys(variables)) {
-		switch value, isText := toolschema.Text(variables[name]); {
+		switch value, isText := mcpserver.Text(variables[name]); {
 		case name == "" || strings.Contains(name, "="):
 			return fmt.Errorf("env has the name %.100q: give one that is not empty and has no equals sign", name)
 		case isText:

@@ -16,8 +16,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/stateless"
-	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/mcpserver"
 )
 
 func TestRunCommand(t *testing.T) {
@@ -162,7 +162,7 @@ func TestRunCommand_CancelledByNotification_KillsOnlyThatClients(t *testing.T) {
 	begin := func(line string) (*http.Response, http.Header) {
 		_, _, answered := s.post(`{"jsonrpc":"2.0","id":0,"method":"initialize","params":{"protocolVersion":"2025-06-18"}}`, nil)
 		body, header := plainCall("2025-06-18", line)
-		header.Set(stateless.SessionHeader, answered.Get(stateless.SessionHeader))
+		header.Set(mcpserver.SessionHeader, answered.Get(mcpserver.SessionHeader))
 		return s.open(body, header), header
 	}
 	ended := s.watchFamily()

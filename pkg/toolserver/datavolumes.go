@@ -3,10 +3,10 @@ package toolserver
 import (
 	"slices"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/volumecheck"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/archive"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/volumecheck"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/archive"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/users"
 )
 
 // checkDataVolumes runs before anything is written or cleaned.

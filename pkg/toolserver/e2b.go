@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 )
 
 // e2bVariablesFile has the variables by which a program recognises E2B's sandboxes, for Exec and for a restart.

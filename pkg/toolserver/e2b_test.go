@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 )
 
 const printE2B = "echo $E2B_SANDBOX $E2B_SANDBOX_ID $E2B_TEMPLATE_ID"

@@ -12,11 +12,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/podroutes"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/cgroup"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/podroutes"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/cgroup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/users"
 )
 
 const defaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"

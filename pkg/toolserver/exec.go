@@ -10,10 +10,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/snapshot"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/template"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/snapshot"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/template"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/users"
 )
 
 // Exec replaces this process by a program that has the environment of the tool server's commands, and with full root

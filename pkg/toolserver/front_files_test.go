@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
 )
 
 // fileCall calls a procedure of the filesystem service, or a plain route such as "GET /files?path=a".

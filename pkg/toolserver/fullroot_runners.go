@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/build"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/build"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/users"
 )
 
 // environment returns the variables that all users have in common.

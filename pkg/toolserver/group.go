@@ -5,7 +5,7 @@ import (
 	"net"
 	"net/http"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/peers"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/peers"
 )
 
 // withRoster adds the route at which a member of a group gets its peers. The guard alone protects it, because an API

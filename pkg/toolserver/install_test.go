@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/trust"
 )
 
 func TestPrepareTrust_AfterARestart_FollowsNoLinkThatTheSandboxLeft(t *testing.T) {

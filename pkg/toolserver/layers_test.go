@@ -23,7 +23,7 @@ func TestFronts_ReachNeitherFilesNorProcessesThemselves(t *testing.T) {
 	}
 	direct := regexp.MustCompile(`^((os|user|exec|syscall|unix)\.\w+|filepath\.(Walk|WalkDir|Glob|EvalSymlinks|Abs))$`)
 	harmless := []string{"syscall.Signal", "unix.SignalNum", "unix.SignalName", "unix.ErrnoName"}
-	for _, pattern := range []string{"*.go", "front/*.go", "listing/*.go"} {
+	for _, pattern := range []string{"*.go", "internal/front/*.go", "internal/listing/*.go"} {
 		names, err := filepath.Glob(pattern)
 		require.NoError(t, err)
 		require.NotEmpty(t, names)

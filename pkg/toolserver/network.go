@@ -9,11 +9,11 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/nameserver"
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/trust"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/nameserver"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/systemtrust"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
 )
 
 const (

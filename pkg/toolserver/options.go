@@ -3,9 +3,9 @@ package toolserver
 import (
 	"time"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/disklimit"
-	"github.com/altairalabs/omnia-sandboxes/internal/nameserver"
-	"github.com/altairalabs/omnia-sandboxes/internal/volumecheck"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/disklimit"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/nameserver"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/volumecheck"
 )
 
 // Options are the flags of sandbox-tools serve.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/clip"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/clip"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
 )
 
 const (

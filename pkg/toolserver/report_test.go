@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
 )
 
 func TestUserFiles_AreReported_OnlyIfSmallAndWithoutSecrets(t *testing.T) {

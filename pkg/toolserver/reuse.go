@@ -9,10 +9,10 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
-	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
-	"github.com/altairalabs/omnia-sandboxes/pkg/graceful"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/httpx"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/canary"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/trust"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/poduse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/cleaning"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/diskuse"
 )
@@ -53,7 +53,7 @@ func (o Options) awaitOrder(ctx context.Context) (*poduse.Guard, error) {
 		case <-waiting.Done():
 		}
 	}()
-	return guard, graceful.Serve(waiting, web, listener, shutdownTimeout)
+	return guard, httpx.ServeGracefully(waiting, web, listener, shutdownTimeout)
 }
 
 func (o Options) execute(ctx context.Context, pod cleaning.Pod, order poduse.Order) poduse.Report {

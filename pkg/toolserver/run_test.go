@@ -19,10 +19,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/memory"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
-	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/memory"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 )
 
 const runPath = "/process.Process/Run"

@@ -22,25 +22,25 @@ import (
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/gitbaseline"
-	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
-	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
-	"github.com/altairalabs/omnia-sandboxes/pkg/graceful"
-	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
-	"github.com/altairalabs/omnia-sandboxes/pkg/stateless"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/build"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/callers"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/cgroup"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/front"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/httpx"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/canary"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/mcpserver"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/poduse"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/build"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/callers"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/cgroup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/diskguard"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/front"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/gitbaseline"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/interpreter"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/memory"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/metrics"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/snapshot"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/starvation"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/interpreter"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/memory"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/metrics"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/snapshot"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/template"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/template"
 )
 
 const (
@@ -86,7 +86,7 @@ type server struct {
 	renewGated func()
 	// calls holds a token for each running call, and largeMessage one for the request whose turn it is.
 	calls, largeMessage chan struct{}
-	requests            stateless.Requests
+	requests            mcpserver.StatelessRequests
 }
 
 // Run serves until ctx ends, and then kills the commands that run. It takes the process for its own: it sets
@@ -191,7 +191,7 @@ func (o Options) serve(ctx context.Context, guard *poduse.Guard) error {
 			_ = web.Close() // The requests that wait would never finish, and would only delay a resume.
 		}
 	})
-	return graceful.Serve(ctx, web, listener, shutdownTimeout)
+	return httpx.ServeGracefully(ctx, web, listener, shutdownTimeout)
 }
 
 // stop kills the background processes and the code contexts.

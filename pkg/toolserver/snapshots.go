@@ -4,9 +4,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/archive"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/build"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/snapshot"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/archive"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/build"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/snapshot"
 )
 
 // stateFolder is in the pod's memory, and survives a restart of the container.

@@ -10,51 +10,51 @@ import (
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/front"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
-	"github.com/altairalabs/omnia-sandboxes/pkg/version"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/version"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/mcpserver"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/front"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 )
 
 // tools returns the MCP server. Its calls are cancelled when serving ends.
 func (s *server) tools(serving context.Context) *mcp.Server {
-	tools := toolschema.Wrap(mcp.NewServer(&mcp.Implementation{Name: "sandbox-tools", Version: version.Version}, &mcp.ServerOptions{
+	tools := mcpserver.Wrap(mcp.NewServer(&mcp.Implementation{Name: "sandbox-tools", Version: version.Version}, &mcp.ServerOptions{
 		Instructions: "The working folder is " + s.files.Workdir + ". Commands and relative paths start there.",
 		Capabilities: &mcp.ServerCapabilities{Tools: &mcp.ToolCapabilities{}},
 	}))
 	readOnly := &mcp.ToolAnnotations{ReadOnlyHint: true}
-	toolschema.Add(tools, &mcp.Tool{Name: "run_command", Description: s.describeRunCommand()}, tool(serving, s, s.runCommand))
-	toolschema.Add(tools, &mcp.Tool{
+	mcpserver.AddTool(tools, &mcp.Tool{Name: "run_command", Description: s.describeRunCommand()}, tool(serving, s, s.runCommand))
+	mcpserver.AddTool(tools, &mcp.Tool{
 		Name: "read_file", Annotations: readOnly,
 		Description: fmt.Sprintf("Read a file, by default at most %d bytes per call. "+
 			"To continue, pass next_offset as offset.", cmp.Or(s.maxOutput, maxContent)),
 	}, tool(serving, s, s.readFile))
-	toolschema.Add(tools, &mcp.Tool{
+	mcpserver.AddTool(tools, &mcp.Tool{
 		Name: "write_file", Description: "Write a file or append to it. Missing folders are created.",
 	}, tool(serving, s, s.writeFile))
-	toolschema.Add(tools, &mcp.Tool{
+	mcpserver.AddTool(tools, &mcp.Tool{
 		Name:        "edit_file",
 		Description: "Replace one exact piece of text in a file. It fails if the text is missing or occurs more than once.",
 	}, tool(serving, s, s.editFile))
-	toolschema.Add(tools, &mcp.Tool{
+	mcpserver.AddTool(tools, &mcp.Tool{
 		Name: "list_files", Annotations: readOnly, Description: "List a folder, or a single file.",
 	}, tool(serving, s, s.listFiles))
-	toolschema.Add(tools, &mcp.Tool{
+	mcpserver.AddTool(tools, &mcp.Tool{
 		Name: "remove_file", Description: "Remove a file or a folder.",
 	}, tool(serving, s, s.removeFile))
-	toolschema.Add(tools, &mcp.Tool{
+	mcpserver.AddTool(tools, &mcp.Tool{
 		Name:        "start_process",
 		Description: "Start a server or a long job in the background. It runs until it ends, you stop it, or the sandbox is idle.",
 	}, tool(serving, s, s.startProcess))
-	toolschema.Add(tools, &mcp.Tool{
+	mcpserver.AddTool(tools, &mcp.Tool{
 		Name:        "check_process",
 		Description: "Get the new output and the exit code of a background process, or write to its input. Without a pid, list them.",
 	}, tool(serving, s, s.checkProcess))
-	toolschema.Add(tools, &mcp.Tool{
+	mcpserver.AddTool(tools, &mcp.Tool{
 		Name: "stop_process", Description: "Stop a background process and everything that it has started.",
 	}, tool(serving, s, s.stopProcess))
 	if languages := s.interpreter.Languages(); len(languages) > 0 {
-		toolschema.Add(tools, &mcp.Tool{
+		mcpserver.AddTool(tools, &mcp.Tool{
 			Name: "run_code", Description: describeRunCode(languages),
 		}, tool(serving, s, s.runCode))
 	} else {

@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 )
 
 // variablesFile keeps the claim's variables over a restart of the container. It is in the pod's memory, so they never reach a node's disk.

@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/toolschema"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/mcpserver"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
 )
 
 // clearlyOctal matches the numbers that are too large to be a mode in decimal.
@@ -27,7 +27,7 @@ type writeInput struct {
 }
 
 // Rewrite refuses a number as mode unless its base is clear: 420 may mean 0420, or be 0644 in decimal.
-func (writeInput) Rewrite(arguments toolschema.Arguments) error {
+func (writeInput) Rewrite(arguments mcpserver.Arguments) error {
 	if number, ok := arguments["mode"].(json.Number); ok && !clearlyOctal.MatchString(number.String()) {
 		return fmt.Errorf(`mode is the number %.20s, which may not be meant as octal: give a string such as "0644"`, number)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/registry/access"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
 )
 
 // secretAccess requires that whoever writes a Connection's spec may get each Secret that it names. That holds for every change, because whoever may change

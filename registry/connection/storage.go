@@ -13,12 +13,11 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
-	"github.com/altairalabs/omnia-sandboxes/registry/status"
-	"github.com/altairalabs/omnia-sandboxes/registry/txn"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
-var kind = strategies.Kind{
+var kind = restutil.Kind{
 	Plural: "connections", Singular: "connection",
 	Empty: &sandbox.Connection{}, EmptyList: &sandbox.ConnectionList{},
 }
@@ -26,7 +25,7 @@ var kind = strategies.Kind{
 // REST serves Connections.
 type REST struct {
 	*genericregistry.Store
-	Status *status.REST
+	Status *restutil.StatusREST
 	reader *txn.Reader
 }
 
@@ -51,8 +50,8 @@ func NewREST(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, secrets a
 		return nil, err
 	}
 	keepSpec := func(next, old *sandbox.Connection) { next.Spec = old.Spec }
-	statusStore := strategies.StatusStore(store, rules, keepSpec, validation.ValidateConnectionUpdate)
-	return &REST{Store: store, Status: &status.REST{Store: statusStore}, reader: reader}, nil
+	statusStore := restutil.StatusStore(store, rules, keepSpec, validation.ValidateConnectionUpdate)
+	return &REST{Store: store, Status: &restutil.StatusREST{Store: statusStore}, reader: reader}, nil
 }
 
 // Find reads a Connection of the namespace of ctx, as txn.Reader does; nil if there is none.

@@ -13,14 +13,13 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/internal/kstatus"
-	"github.com/altairalabs/omnia-sandboxes/registry/internal/convert"
-	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/kstatus"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
 type strategy struct {
 	rest.DeclarativeValidation // checks the +k8s tags of v1alpha1, besides Validate and ValidateUpdate
-	strategies.WithStatus
+	restutil.WithStatus
 	clock clock.PassiveClock
 }
 
@@ -45,7 +44,7 @@ func specChanged(obj, old runtime.Object) bool {
 
 func (s strategy) beginGeneration(c *sandbox.Connection, generation int64) {
 	c.Generation = generation
-	versioned := convert.With(c, v1alpha1.Convert_sandbox_Connection_To_v1alpha1_Connection)
+	versioned := restutil.Convert(c, v1alpha1.Convert_sandbox_Connection_To_v1alpha1_Connection)
 	kstatus.ResetConnection(versioned, s.clock.Now())
 	c.Status = sandbox.ConnectionStatus(versioned.Status)
 }

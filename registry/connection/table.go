@@ -12,24 +12,24 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/registry/printing"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
 type tableConvertor struct{}
 
 var columns = []metav1.TableColumnDefinition{
-	printing.NameColumn,
+	restutil.NameColumn,
 	{Name: "Hosts", Type: "string", Description: "What may be reached."},
 	{Name: "TLS", Type: "string", Description: "Whether the proxy reads requests, or only the TLS server name."},
 	{Name: "Credentials", Type: "string", Description: "The types of the credentials that the proxy adds."},
 	{Name: "Ready", Type: "string", Description: "Whether the proxy has its credentials; " +
 		"if it has any, Unknown until a sandbox uses the Connection."},
-	printing.AgeColumn,
+	restutil.AgeColumn,
 	{Name: "Message", Type: "string", Priority: 1, Description: "The Ready condition's message."},
 }
 
 func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
-	return printing.Table(obj, options, columns, func(item runtime.Object, age string) []any {
+	return restutil.Table(obj, options, columns, func(item runtime.Object, age string) []any {
 		c := item.(*sandbox.Connection)
 		var credentials []string
 		for _, credential := range c.Spec.Credentials {
@@ -53,7 +53,7 @@ func hosts(c *sandbox.Connection) string {
 	for _, endpoint := range c.Spec.TCP {
 		all = append(all, v1alpha1.TCPEndpoint(endpoint).String())
 	}
-	return printing.Some(all)
+	return restutil.PrintSome(all)
 }
 
 func tlsMode(c *sandbox.Connection) string {

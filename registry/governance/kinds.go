@@ -9,12 +9,11 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
-	"github.com/altairalabs/omnia-sandboxes/registry/printing"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
 var agents = kind[*sandbox.Agent]{
-	Kind: strategies.Kind{
+	Kind: restutil.Kind{
 		Plural: "agents", Singular: "agent",
 		Empty: &sandbox.Agent{}, EmptyList: &sandbox.AgentList{},
 	},
@@ -26,12 +25,12 @@ var agents = kind[*sandbox.Agent]{
 		{Name: "Scopes", Type: "string", Description: "The scopes that its sessions may request, if the tier allows them."},
 	},
 	cells: func(a *sandbox.Agent) []any {
-		return []any{a.Spec.Image, a.Spec.TrustTierRef.Name, printing.Some(a.Spec.Scopes)}
+		return []any{a.Spec.Image, a.Spec.TrustTierRef.Name, restutil.PrintSome(a.Spec.Scopes)}
 	},
 }
 
 var tiers = kind[*sandbox.TrustTier]{
-	Kind: strategies.Kind{
+	Kind: restutil.Kind{
 		Plural: "trusttiers", Singular: "trusttier",
 		Empty: &sandbox.TrustTier{}, EmptyList: &sandbox.TrustTierList{},
 	},
@@ -48,7 +47,7 @@ var tiers = kind[*sandbox.TrustTier]{
 }
 
 var policies = kind[*sandbox.SovereigntyPolicy]{
-	Kind: strategies.Kind{
+	Kind: restutil.Kind{
 		Plural: "sovereigntypolicies", Singular: "sovereigntypolicy",
 		Empty: &sandbox.SovereigntyPolicy{}, EmptyList: &sandbox.SovereigntyPolicyList{},
 	},
@@ -64,7 +63,7 @@ var policies = kind[*sandbox.SovereigntyPolicy]{
 }
 
 var revocations = kind[*sandbox.AgentRevocation]{
-	Kind: strategies.Kind{
+	Kind: restutil.Kind{
 		Plural: "agentrevocations", Singular: "agentrevocation",
 		Empty: &sandbox.AgentRevocation{}, EmptyList: &sandbox.AgentRevocationList{},
 	},
@@ -88,5 +87,5 @@ func allowed(list []string) string {
 	if list == nil {
 		return "<any>"
 	}
-	return printing.Some(list)
+	return restutil.PrintSome(list)
 }

@@ -14,17 +14,17 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
-	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
-	"github.com/altairalabs/omnia-sandboxes/registry/access"
-	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/mounts"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
 // maxProjects is how many SandboxProjects a namespace may have. Each promotion reads all of them.
 const maxProjects = 200
 
 var projects = kind[*sandbox.SandboxProject]{
-	Kind: strategies.Kind{
+	Kind: restutil.Kind{
 		Plural: "sandboxprojects", Singular: "sandboxproject",
 		Empty: &sandbox.SandboxProject{}, EmptyList: &sandbox.SandboxProjectList{},
 	},

@@ -16,9 +16,9 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/agentsession"
-	"github.com/altairalabs/omnia-sandboxes/registry/access"
-	"github.com/altairalabs/omnia-sandboxes/registry/txn"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/agentsession"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
 )
 
 // maxAgents is how many Agents a namespace may have. Kubernetes enforces no quota on an aggregated group.

@@ -15,8 +15,7 @@ import (
 	"k8s.io/apiserver/pkg/registry/rest"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
-	"github.com/altairalabs/omnia-sandboxes/registry/printing"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
 type object interface {
@@ -27,7 +26,7 @@ type object interface {
 
 // kind is what the kinds differ in.
 type kind[T object] struct {
-	strategies.Kind
+	restutil.Kind
 	namespaced, immutable bool
 	spec                  func(T) any
 	validate              func(T) field.ErrorList
@@ -38,7 +37,7 @@ type kind[T object] struct {
 
 type strategy[T object] struct {
 	rest.DeclarativeValidation // checks the +k8s tags of v1alpha1, besides Validate and ValidateUpdate
-	strategies.Defaults
+	restutil.Defaults
 	kind[T]
 }
 
@@ -83,8 +82,8 @@ func (s strategy[T]) ValidateUpdate(_ context.Context, obj, old runtime.Object) 
 }
 
 func (s strategy[T]) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
-	columns := slices.Concat([]metav1.TableColumnDefinition{printing.NameColumn}, s.columns, []metav1.TableColumnDefinition{printing.AgeColumn})
-	return printing.Table(obj, options, columns, func(item runtime.Object, age string) []any {
+	columns := slices.Concat([]metav1.TableColumnDefinition{restutil.NameColumn}, s.columns, []metav1.TableColumnDefinition{restutil.AgeColumn})
+	return restutil.Table(obj, options, columns, func(item runtime.Object, age string) []any {
 		return slices.Concat([]any{metaOf(item).Name}, s.cells(item.(T)), []any{age})
 	})
 }

@@ -18,12 +18,12 @@ import (
 	"k8s.io/utils/clock"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
-	"github.com/altairalabs/omnia-sandboxes/pkg/etcd"
-	"github.com/altairalabs/omnia-sandboxes/pkg/etcd/etcdtest"
-	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/etcd"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/etcd/etcdtest"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/recordstore/recordtest"
-	"github.com/altairalabs/omnia-sandboxes/registry/registrytest"
-	"github.com/altairalabs/omnia-sandboxes/registry/txn"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/registrytest"
 )
 
 var server *etcd.Server

@@ -14,7 +14,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/recordstore"
-	"github.com/altairalabs/omnia-sandboxes/registry/registrytest"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/registrytest"
 )
 
 func TestSessions_OnlyTheServerWritesThem_UpToTheNamespacesLimit(t *testing.T) {

@@ -1,196 +1,108 @@
-// Package sandboxclaim assembles the registry of SandboxClaims for the server, with the subresources of snapshots and
-// builds, which work on claims. The code of each kind is in a package below registry/internal. The tests here call
-// the assembled subresources on a real etcd.
 package sandboxclaim
 
 import (
-	"context"
-	"time"
-
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/managedfields"
 	"k8s.io/apiserver/pkg/admission"
-	"k8s.io/apiserver/pkg/authentication/user"
-	"k8s.io/apiserver/pkg/authorization/authorizer"
-	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/apiserver/pkg/registry/generic"
-	corev1listers "k8s.io/client-go/listers/core/v1"
+	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
+	"k8s.io/apiserver/pkg/registry/rest"
+	"k8s.io/apiserver/pkg/storage"
+	"k8s.io/client-go/tools/cache"
 	"k8s.io/utils/clock"
+	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
-	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
-	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
-	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
-	"github.com/altairalabs/omnia-sandboxes/registry/internal/builds"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/accounting"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/sharing"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
-	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims"
-	"github.com/altairalabs/omnia-sandboxes/registry/internal/claims/acquire"
-	"github.com/altairalabs/omnia-sandboxes/registry/internal/snapshots"
-	"github.com/altairalabs/omnia-sandboxes/registry/records"
-	"github.com/altairalabs/omnia-sandboxes/registry/status"
-	"github.com/altairalabs/omnia-sandboxes/registry/txn"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
-// Config is what the registry of claims needs.
+type REST struct{ *genericregistry.Store }
+
+var (
+	_ rest.StandardStorage    = &REST{}
+	_ rest.ShortNamesProvider = &REST{}
+)
+
+func (*REST) ShortNames() []string { return []string{"sbclaim"} }
+
+var kind = restutil.Kind{
+	Plural: "sandboxclaims", Singular: "sandboxclaim",
+	Empty: &sandbox.SandboxClaim{}, EmptyList: &sandbox.SandboxClaimList{},
+}
+
+// Config is what the storage of claims needs.
 type Config struct {
-	Scheme         *runtime.Scheme
-	RESTOptions    generic.RESTOptionsGetter
-	Clock          clock.Clock
-	Neighbours     Neighbours
-	Authorizer     authorizer.Authorizer // says whether a caller may act for a runtime whose ServiceAccount it is not
-	Classes        ClassFinder
-	Namespaces     corev1listers.NamespaceLister
-	VolumeClaims   acquire.VolumeClaimFinder
-	Connections    ConnectionFinder
-	Sessions       SessionFinder
-	EnrolmentClass string // the ClusterSandboxClass of an enrolment that names none
-	Keys           func() keys.Ring
-	Free           FreeSandboxes
-	Pools          PoolFinder
-	Pods           PodFinder
-	Sandboxes      SandboxFinder // may read from a cache, unlike Workspaces.Sandboxes
-	Workspaces     Workspaces
-	Snapshots      *records.Snapshots
-	Builds         *records.Builds
-	Uploads        Uploads
-	MaxKeep        time.Duration // how far ahead keepUntil may be
-	PreviewDomain  preview.Domain
-	// SendVariables gives the tool server at an address the variables of its claim.
-	SendVariables func(ctx context.Context, address string, variables map[string]string) error
-
-	Etcd       *txn.Client         // creates claims under conditions, and together with the write that binds a Sandbox
-	Admission  admission.Interface // admits the claims that acquire creates; may be nil
-	MaxWaiters int                 // how many acquires may wait at once in this replica
-	// Publish gets the record of each claim that this replica deletes. It may be nil.
-	Publish func(accounting.Record)
-	// Reauthorize repeats the authentication and authorization of a request through the gateway. It returns the user,
-	// or nil if that fails. Without it, the time that an acquire has waited shortens the reuse of its answer.
-	Reauthorize func(context.Context) user.Info
+	Scheme      *runtime.Scheme
+	RESTOptions generic.RESTOptionsGetter
+	Etcd        *txn.Client
+	Clock       clock.Clock
+	Callers     *callers.Checker
+	Admission   admission.Interface // may be nil
+	MaxWaiters  int
+	Publish     func(accounting.Record) // gets the record of each claim that ends; may be nil
 }
 
-// Storage serves SandboxClaim and its subresources.
-type Storage struct {
-	Claims  *REST
-	Status  *status.REST
-	Acquire *AcquireREST
-	Enrol   *EnrolREST
-	Touch   *TouchREST
-	Release *ReleaseREST
-	Sync    *records.PromoteREST
-	Propose *records.PromoteREST
-	Outcome *records.OutcomeREST
-	Proxy   *ProxyREST
-	Search  *SearchREST
-	Preview *PreviewREST
-	Hosts   *HostsREST
-	Waiters *Waiters // must run while the server serves
-
-	TakeSnapshot    *SnapshotTakeREST
-	SearchSnapshots *SnapshotSearchREST
-	RemoveSnapshot  *SnapshotRemoveREST
-	StartBuild      *BuildStartREST
-	BuildProgress   *BuildProgressREST
-	Upload          *UploadREST
-
-	writes      *claims.Store
-	etcd        *txn.Client
-	restOptions generic.RESTOptionsGetter
-}
-
-// NewStorage builds the storage of claims, and the subresources of claims, snapshots and builds.
-func NewStorage(cfg Config) (*Storage, error) {
-	store, err := claims.NewStore(claims.Config{
-		Scheme: cfg.Scheme, RESTOptions: cfg.RESTOptions, Etcd: cfg.Etcd, Clock: cfg.Clock,
-		Admission: cfg.Admission, MaxWaiters: cfg.MaxWaiters, Publish: cfg.Publish,
-		Callers: &callers.Checker{Neighbours: cfg.Neighbours, Authorizer: cfg.Authorizer, Users: cfg.Workspaces.Users},
+// NewStore builds the storage.
+func NewStore(cfg Config) (*Store, error) {
+	rules := strategy{DeclarativeValidation: rest.DeclarativeValidation{Scheme: cfg.Scheme}, clock: cfg.Clock}
+	sessionOf := func(obj runtime.Object) string { return obj.(*sandbox.SandboxClaim).Spec.SessionID }
+	store, err := kind.NewStore(rules, tableConvertor{}, generic.StoreOptions{
+		RESTOptions: cfg.RESTOptions,
+		AttrFunc:    sharing.Attributes(getAttrs),
+		TriggerFunc: storage.IndexerFuncs{sessionField: sessionOf},
+		Indexers: &cache.Indexers{
+			storage.FieldIndex(sessionField): indexBy(func(c *sandbox.SandboxClaim) string { return c.Spec.SessionID }),
+			storage.FieldIndex(uidField):     indexBy(func(c *sandbox.SandboxClaim) string { return string(c.UID) }),
+		},
 	})
 	if err != nil {
 		return nil, err
 	}
-	return withSubresources(store, cfg), nil
-}
-
-func withSubresources(store *claims.Store, cfg Config) *Storage {
-	sandboxes := claims.SandboxReader{Cached: cfg.Sandboxes, Stored: cfg.Workspaces.Sandboxes}
-	if sandboxes.Stored == nil {
-		sandboxes.Stored = cfg.Sandboxes
+	waiters := NewWaiters(store, cfg.MaxWaiters, cfg.Clock)
+	store.PredicateFunc = predicate
+	store.BeginCreate = byHand{cfg.Callers, &waiters.Backlog}.beginCreate
+	c := &Store{
+		Main:    store,
+		Status:  restutil.StatusStore(store, rules, keepForStatus, validation.ValidateSandboxClaimStatusUpdate),
+		Callers: cfg.Callers, Waiters: waiters, Clock: cfg.Clock, scheme: cfg.Scheme,
+		Admission: admission.WithAudit(cfg.Admission), interfaces: admission.NewObjectInterfacesFromScheme(cfg.Scheme),
 	}
-	shared := claims.Shared{
-		Claims: store, Classes: cfg.Classes, Connections: cfg.Connections, Sandboxes: sandboxes, Pods: cfg.Pods,
-		Keys: cfg.Keys, Workspaces: cfg.Workspaces, MaxKeep: cfg.MaxKeep,
-		Variables: claims.NewVariables(cfg.Keys, cfg.Pods, cfg.SendVariables),
-		Grants:    &claims.Grants{Sandboxes: sandboxes, Keys: cfg.Keys, Clock: cfg.Clock, Previews: cfg.PreviewDomain},
+	if c.Joined, err = txn.Over(store, cfg.RESTOptions, cfg.Etcd); err != nil {
+		return nil, err
 	}
-	touch := claims.NewTouchREST(shared)
-	sync, propose := claims.NewSyncREST(shared)
-	return &Storage{
-		Claims: &REST{Store: store.Main},
-		Status: &status.REST{Store: store.Status},
-		Acquire: acquire.NewREST(shared, acquire.Config{
-			Namespaces: cfg.Namespaces, Sessions: cfg.Sessions, Free: cfg.Free, Pools: cfg.Pools,
-			Snapshots: cfg.Snapshots, VolumeClaims: cfg.VolumeClaims, Reauthorize: cfg.Reauthorize,
-		}),
-		Enrol:   claims.NewEnrolREST(shared, cfg.EnrolmentClass),
-		Touch:   touch,
-		Release: claims.NewReleaseREST(shared),
-		Sync:    sync,
-		Propose: propose,
-		Outcome: cfg.Workspaces.Versions.Outcome(store.Callers.MayActFor),
-		Proxy:   claims.NewProxyREST(shared),
-		Search:  claims.NewSearchREST(shared),
-		Preview: claims.NewPreviewREST(touch),
-		Hosts:   claims.NewHostsREST(shared),
-		Waiters: &Waiters{store.Waiters},
-
-		TakeSnapshot:    snapshots.NewTakeREST(shared, cfg.Snapshots),
-		SearchSnapshots: snapshots.NewSearchREST(shared, cfg.Snapshots),
-		RemoveSnapshot:  snapshots.NewRemoveREST(shared, cfg.Snapshots, builds.Remover(cfg.Builds)),
-		StartBuild:      builds.NewStartREST(shared, cfg.Builds),
-		BuildProgress:   builds.NewProgressREST(shared, cfg.Builds),
-		Upload:          builds.NewUploadREST(shared, cfg.Builds, cfg.Snapshots, cfg.Uploads),
-
-		writes: store, etcd: cfg.Etcd, restOptions: cfg.RESTOptions,
+	if c.joinedStatus, err = txn.Over(c.Status, cfg.RESTOptions, cfg.Etcd); err != nil {
+		return nil, err
 	}
+	if cfg.Publish != nil {
+		store.Storage.Storage = recording{Interface: store.Storage.Storage, clock: cfg.Clock, publish: cfg.Publish}
+	}
+	return c, nil
 }
 
-// TrackFields makes the subresources record managed fields. Call it after installing the group, and before serving.
-func (s *Storage) TrackFields(converter managedfields.TypeConverter) error {
-	return s.writes.TrackFields(converter)
-}
-
-// BindClaim makes the claim of a Sandbox Bound, in the transaction that makes the Sandbox Ready.
-func (s *Storage) BindClaim(ctx context.Context, ready *v1alpha1.Sandbox) error {
-	return s.writes.BindClaim(ctx, ready)
-}
-
-// CatchUp waits until this replica's cache has all that etcd has now. Renewals with the context that it returns read
-// their claims from the cache, and so share one read of etcd.
-func (s *Storage) CatchUp(ctx context.Context) context.Context { return s.writes.CatchUp(ctx) }
-
-// Migrate converts a claim of format 1. Only the leader may call it.
-func (s *Storage) Migrate(ctx context.Context, namespace, name, resourceVersion string) (metav1.Object, error) {
-	return s.writes.Migrate(ctx, namespace, name, resourceVersion)
-}
-
-// FollowDeletions calls deleted for each claim that any replica deletes, or has deleted within etcd's history. It
-// returns when ctx ends or the watch fails.
-func (s *Storage) FollowDeletions(ctx context.Context, deleted func(*v1alpha1.SandboxClaim)) error {
-	return s.etcd.FollowDeletions(ctx, s.writes.Main, s.restOptions, func(object runtime.Object) {
-		claim := claims.Versioned(object.(*sandbox.SandboxClaim))
-		if !lifecycle.HasFormat1Name(claim) { // or its migration has only moved it
-			deleted(claim)
-		}
-	})
-}
-
-// SessionOf gives the session of a claim, as far as this replica's cache knows it.
-func (s *Storage) SessionOf(ctx context.Context, namespace, name string) string {
-	claim, err := s.writes.Cached(request.WithNamespace(ctx, namespace), name)
+// TrackFields makes the writes of acquire, touch and release record managed fields, as every other write does. It is
+// called before the server serves, but after the group is installed, because the converter does not exist earlier.
+func (c *Store) TrackFields(converter managedfields.TypeConverter) error {
+	main, err := c.newFieldManager(converter, "", c.Main.ResetFieldsStrategy)
 	if err != nil {
-		return ""
+		return err
 	}
-	return claim.Spec.SessionID
+	status, err := c.newFieldManager(converter, "status", c.Status.ResetFieldsStrategy)
+	if err != nil {
+		return err
+	}
+	c.fields, c.statusFields = main, status
+	return nil
+}
+
+func (c *Store) newFieldManager(converter managedfields.TypeConverter, subresource string,
+	reset rest.ResetFieldsStrategy) (*managedfields.FieldManager, error) {
+	return managedfields.NewDefaultFieldManager(converter, runtime.UnsafeObjectConvertor(c.scheme), c.scheme, c.scheme,
+		v1alpha1.SchemeGroupVersion.WithKind("SandboxClaim"), sandbox.SchemeGroupVersion, subresource,
+		fieldpath.NewExcludeFilterSetMap(reset.GetResetFields()))
 }

@@ -7,26 +7,26 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
-	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
 // kind has what differs between the two kinds.
 type kind struct {
-	strategies.Kind
+	restutil.Kind
 	shortName  string
 	namespaced bool
 }
 
 var (
 	namespacedKind = kind{
-		Kind: strategies.Kind{
+		Kind: restutil.Kind{
 			Plural: "sandboxclasses", Singular: "sandboxclass",
 			Empty: &sandbox.SandboxClass{}, EmptyList: &sandbox.SandboxClassList{},
 		},
 		shortName: "sbc", namespaced: true,
 	}
 	clusterKind = kind{
-		Kind: strategies.Kind{
+		Kind: restutil.Kind{
 			Plural: "clustersandboxclasses", Singular: "clustersandboxclass",
 			Empty: &sandbox.ClusterSandboxClass{}, EmptyList: &sandbox.ClusterSandboxClassList{},
 		},

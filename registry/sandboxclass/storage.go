@@ -14,7 +14,7 @@ import (
 	corev1listers "k8s.io/client-go/listers/core/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/registry/txn"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
 )
 
 type REST struct {

@@ -11,12 +11,12 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
 type strategy struct {
 	rest.DeclarativeValidation // checks the +k8s tags of v1alpha1, besides Validate and ValidateUpdate
-	strategies.Defaults
+	restutil.Defaults
 	kind kind
 	// podKeys is the server's --class-pod-keys.
 	podKeys []string

@@ -11,23 +11,23 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
-	"github.com/altairalabs/omnia-sandboxes/registry/printing"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
 type tableConvertor struct{}
 
 var columns = []metav1.TableColumnDefinition{
-	printing.NameColumn,
+	restutil.NameColumn,
 	{Name: "Image", Type: "string", Description: "The container image that a sandbox of the class runs."},
 	{Name: "Ports", Type: "string", Description: "The ports of a sandbox, as name:port."},
 	{Name: "Limits", Type: "string", Description: "The container's limits."},
 	{Name: "RuntimeClass", Type: "string", Description: "The RuntimeClass of the pods."},
 	{Name: "Trusted", Type: "boolean", Description: "Whether the class runs first-party code, for which limits are optional."},
-	printing.AgeColumn,
+	restutil.AgeColumn,
 }
 
 func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
-	return printing.Table(obj, options, columns, func(item runtime.Object, age string) []any {
+	return restutil.Table(obj, options, columns, func(item runtime.Object, age string) []any {
 		metadata, spec := parts(item)
 		return []any{metadata.Name, spec.Image, ports(spec), limits(spec), ptr.Deref(spec.RuntimeClassName, "<none>"), spec.Trusted, age}
 	})

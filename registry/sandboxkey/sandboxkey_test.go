@@ -21,11 +21,11 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
-	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
-	"github.com/altairalabs/omnia-sandboxes/pkg/etcd"
-	"github.com/altairalabs/omnia-sandboxes/pkg/etcd/etcdtest"
-	"github.com/altairalabs/omnia-sandboxes/registry/registrytest"
-	"github.com/altairalabs/omnia-sandboxes/registry/txn"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/etcd"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/etcd/etcdtest"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/registrytest"
 )
 
 const (

@@ -20,13 +20,12 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/registry/access"
-	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
-	"github.com/altairalabs/omnia-sandboxes/registry/printing"
-	"github.com/altairalabs/omnia-sandboxes/registry/txn"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
-var kind = strategies.Kind{
+var kind = restutil.Kind{
 	Plural: "sandboxkeys", Singular: "sandboxkey",
 	Empty: &sandbox.SandboxKey{}, EmptyList: &sandbox.SandboxKeyList{},
 }
@@ -119,16 +118,16 @@ func (r *REST) checkLimit(ctx context.Context, name string) error {
 type tableConvertor struct{}
 
 var columns = []metav1.TableColumnDefinition{
-	printing.NameColumn,
+	restutil.NameColumn,
 	{Name: "Runtime", Type: "string", Description: "The AgentRuntime whose sandboxes the key opens."},
 	{Name: "Created-By", Type: "string", Description: "The user who created it."},
 	{Name: "Expires", Type: "string", Description: "When it stops working."},
-	printing.AgeColumn,
+	restutil.AgeColumn,
 	{Name: "All-Users", Type: "boolean", Priority: 1, Description: "Whether it opens sandboxes that are signed in as any user."},
 }
 
 func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
-	return printing.Table(obj, options, columns, func(item runtime.Object, age string) []any {
+	return restutil.Table(obj, options, columns, func(item runtime.Object, age string) []any {
 		key, expires := item.(*sandbox.SandboxKey), "<never>"
 		if at := key.Spec.ExpiresAt; at != nil {
 			expires = at.UTC().Format(time.RFC3339)

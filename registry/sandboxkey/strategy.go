@@ -9,12 +9,12 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
 type strategy struct {
 	runtime.ObjectTyper
-	strategies.WithStatus
+	restutil.WithStatus
 }
 
 // PrepareForCreate keeps the status, which beginCreate has just replaced.

@@ -17,9 +17,9 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
-	"github.com/altairalabs/omnia-sandboxes/pkg/etcd"
-	"github.com/altairalabs/omnia-sandboxes/pkg/etcd/etcdtest"
-	"github.com/altairalabs/omnia-sandboxes/registry/registrytest"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/etcd"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/etcd/etcdtest"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/registrytest"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxpool"
 )
 

@@ -15,11 +15,10 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
-	"github.com/altairalabs/omnia-sandboxes/registry/status"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
-var kind = strategies.Kind{
+var kind = restutil.Kind{
 	Plural: "sandboxpools", Singular: "sandboxpool",
 	Empty: &sandbox.SandboxPool{}, EmptyList: &sandbox.SandboxPoolList{},
 }
@@ -27,7 +26,7 @@ var kind = strategies.Kind{
 // Storage serves SandboxPool and its subresources.
 type Storage struct {
 	Pools  *REST
-	Status *status.REST
+	Status *restutil.StatusREST
 	Scale  *ScaleREST
 }
 
@@ -73,6 +72,6 @@ func NewStorage(scheme *runtime.Scheme, getter generic.RESTOptionsGetter) (*Stor
 	pools := &REST{store}
 	store.BeginCreate = pools.beginCreate
 	keepSpec := func(next, old *sandbox.SandboxPool) { next.Spec = old.Spec }
-	statusStore := strategies.StatusStore(store, rules, keepSpec, validation.ValidateSandboxPoolStatusUpdate)
-	return &Storage{Pools: pools, Status: &status.REST{Store: statusStore}, Scale: &ScaleREST{store}}, nil
+	statusStore := restutil.StatusStore(store, rules, keepSpec, validation.ValidateSandboxPoolStatusUpdate)
+	return &Storage{Pools: pools, Status: &restutil.StatusREST{Store: statusStore}, Scale: &ScaleREST{store}}, nil
 }

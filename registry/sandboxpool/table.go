@@ -10,24 +10,24 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/registry/printing"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
 type tableConvertor struct{}
 
 var columns = []metav1.TableColumnDefinition{
-	printing.NameColumn,
+	restutil.NameColumn,
 	{Name: "Runtime", Type: "string", Description: "The AgentRuntime whose claims get its Sandboxes."},
 	{Name: "Sandbox", Type: "string", Description: "The sandbox of the runtime's ToolRegistry that it is for."},
 	{Name: "Replicas", Type: "string", Description: "The desired number of free Sandboxes, or a range if the pool scales with demand."},
 	{Name: "Ready", Type: "integer", Description: "How many Sandboxes are free and Ready."},
 	{Name: "Reason", Type: "string", Description: "The Ready condition's reason: what it waits for."},
-	printing.AgeColumn,
+	restutil.AgeColumn,
 	{Name: "Message", Type: "string", Priority: 1, Description: "The Ready condition's message."},
 }
 
 func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
-	return printing.Table(obj, options, columns, func(item runtime.Object, age string) []any {
+	return restutil.Table(obj, options, columns, func(item runtime.Object, age string) []any {
 		pool := item.(*sandbox.SandboxPool)
 		replicas := fmt.Sprint(ptr.Deref(pool.Spec.Replicas, 0))
 		if pool.Spec.MaxReplicas != nil {
@@ -35,7 +35,7 @@ func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Obj
 		}
 		ready := v1alpha1.ReadyCondition(pool.Status.Conditions)
 		return []any{
-			pool.Name, printing.Owner(pool.Spec.AgentRuntimeRef.Name, pool.Spec.AgentRef), pool.Spec.Sandbox, replicas, pool.Status.ReadyReplicas, ready.Reason, age, ready.Message,
+			pool.Name, restutil.PrintOwner(pool.Spec.AgentRuntimeRef.Name, pool.Spec.AgentRef), pool.Spec.Sandbox, replicas, pool.Status.ReadyReplicas, ready.Reason, age, ready.Message,
 		}
 	})
 }

@@ -19,7 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/rules"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/rules"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 

@@ -18,7 +18,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/hack/image"
-	"github.com/altairalabs/omnia-sandboxes/pkg/agentapi"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/agentapi"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 

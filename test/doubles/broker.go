@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/agentapi"
-	"github.com/altairalabs/omnia-sandboxes/pkg/attest"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/agentapi"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/attest"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/usage"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/usage"
 )
 
 // Record is a line of a ledger.

@@ -17,11 +17,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/agentapi"
-	"github.com/altairalabs/omnia-sandboxes/pkg/broker"
-	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
-	"github.com/altairalabs/omnia-sandboxes/pkg/usage"
-	"github.com/altairalabs/omnia-sandboxes/pkg/wrapper"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/agentapi"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/usage"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/broker"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/keystore"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/wrapper"
 	"github.com/altairalabs/omnia-sandboxes/test/doubles"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )

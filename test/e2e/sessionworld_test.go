@@ -16,7 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/agentapi"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/agentapi"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 

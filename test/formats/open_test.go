@@ -12,8 +12,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/keys"
 	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver"
-	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 )
 
 // dropped are the fields that today's types no longer have, by fixture and resource. They described a sandbox's Deployment, and are listed in

@@ -18,8 +18,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
-	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotstore/storetest"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )

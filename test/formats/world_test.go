@@ -18,9 +18,9 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/keystore"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
-	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotstore/storetest"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/altairalabs/omnia-sandboxes/hack/image"
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/trust"
 )
 
 // hack/image repeats these names, so that the release tool does not depend on what pkg/egress/trust imports.

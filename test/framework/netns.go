@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/canary"
 )
 
 // Network is the network namespace of a process of this machine. To the cluster, a socket that is made in a pod's is the pod's own.

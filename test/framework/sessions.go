@@ -22,9 +22,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/agentapi"
-	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
-	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/keys"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/agentapi"
 )
 
 // issuerConfigMap has what a tool needs to trust the issuer of session tokens.

@@ -11,7 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/storeguard"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/storeguard"
 )
 
 // wipe removes the set's objects, so that the cluster's etcd does not grow from test to test.

@@ -20,8 +20,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned"
 	"github.com/altairalabs/omnia-sandboxes/hack/image"
-	"github.com/altairalabs/omnia-sandboxes/pkg/browsersession"
-	"github.com/altairalabs/omnia-sandboxes/pkg/delegation"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/browsersession"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/delegation"
 	"github.com/altairalabs/omnia-sandboxes/test/doubles"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )

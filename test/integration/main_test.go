@@ -19,9 +19,9 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/delegation/delegationtest"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/spans/otlptest"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
-	"github.com/altairalabs/omnia-sandboxes/pkg/delegation/delegationtest"
-	"github.com/altairalabs/omnia-sandboxes/pkg/spans/otlptest"
 	"github.com/altairalabs/omnia-sandboxes/test/doubles"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )

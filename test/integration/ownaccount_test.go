@@ -21,10 +21,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup/setuptest"
-	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
-	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
-	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/keystore"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/setup/setuptest"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 

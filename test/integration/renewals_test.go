@@ -17,9 +17,9 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/renewals"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
-	"github.com/altairalabs/omnia-sandboxes/pkg/renewals"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 

@@ -15,7 +15,7 @@ import (
 	clocktesting "k8s.io/utils/clock/testing"
 
 	"github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned"
-	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/callertoken"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"

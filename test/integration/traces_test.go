@@ -17,8 +17,8 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned"
-	"github.com/altairalabs/omnia-sandboxes/pkg/spans"
-	"github.com/altairalabs/omnia-sandboxes/pkg/spans/otlptest"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/spans"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/spans/otlptest"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 

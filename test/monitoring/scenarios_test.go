@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 )
 
 // scenario is what an alert is tried with: series, a sample a minute, as promtool's tests write them.

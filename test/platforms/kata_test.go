@@ -11,7 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
 )
 
 // underKata returns where a container's file is stored. Kata 3 keeps an emptyDir in the guest. It recognizes one by

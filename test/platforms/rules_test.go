@@ -14,8 +14,8 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/utils/ptr"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/doctor"
-	"github.com/altairalabs/omnia-sandboxes/pkg/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/doctor"
 )
 
 func TestKarpenterAndTheClusterAutoscaler_SpareOnlyASandboxInUse(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	"k8s.io/component-base/metrics/testutil"
 	"pgregory.net/rapid"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/metrics"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/metrics"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 

@@ -14,10 +14,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotstore"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotstore/storetest"
-	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 )
 
 func TestS3(t *testing.T) {

@@ -20,10 +20,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotstore"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotstore/storetest"
-	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 

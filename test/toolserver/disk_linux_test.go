@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/disklimit"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/disklimit"
 )
 
 var smallDisk = disklimit.Limit{Folder: "/mnt", Bytes: 32 << 20}

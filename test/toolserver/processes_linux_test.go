@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
 )
 
 var processLimits = map[string]limits{"RLIMIT_NPROC": {nproc: 64}, "the pod's cgroup": {pids: 64}}

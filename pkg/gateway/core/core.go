@@ -21,11 +21,11 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/jsonlog"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/jsonlog"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/keys"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/preview"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
-	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
-	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 )
 
 // Config is what a Gateway needs.

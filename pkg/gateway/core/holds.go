@@ -11,9 +11,9 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
-	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/renewals"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
-	"github.com/altairalabs/omnia-sandboxes/pkg/renewals"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/renewals"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
-	"github.com/altairalabs/omnia-sandboxes/pkg/renewals"
 )
 
 // reportBackoff is the delay between tries to report calls. It outlasts a restart of the API server. Step changes it, so each report uses a copy.

@@ -18,9 +18,9 @@ import (
 	"k8s.io/utils/lru"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/headerlimit"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/preview"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
-	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
-	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
 )
 
 const (

@@ -12,9 +12,9 @@ import (
 	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/e2bid"
-	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
-	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/keys"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/e2bid"
 )
 
 // The API server checks a credential again for every answer that is reused. So these times do not delay a revocation:

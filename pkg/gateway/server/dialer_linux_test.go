@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
 )
 
 func TestSandboxDialer_ThePeerFallsSilent_TheConnectionBreaks(t *testing.T) {

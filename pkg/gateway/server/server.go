@@ -30,13 +30,13 @@ import (
 	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
-	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
-	"github.com/altairalabs/omnia-sandboxes/pkg/flagerrors"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/fairshare"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/flagerrors"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/httpx"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/version"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/preview"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
-	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
-	"github.com/altairalabs/omnia-sandboxes/pkg/graceful"
-	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 )
 
 const (
@@ -214,7 +214,7 @@ func serveAndDrain(ctx context.Context, handler http.Handler, listener net.Liste
 		}
 		handler.ServeHTTP(w, r)
 	}))
-	return graceful.Serve(serving, web, listener, drainTimeout-closeNotice)
+	return httpx.ServeGracefully(serving, web, listener, drainTimeout-closeNotice)
 }
 
 func newWebServer(handler http.Handler) *http.Server {

@@ -18,7 +18,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/transfer"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/transfer"
 )
 
 // stateDirectory holds that memory. It is inside the folder, so that it goes when the folder does: otherwise the next

@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
-	"github.com/altairalabs/omnia-sandboxes/pkg/transfer"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/transfer"
 )
 
 // checkout is a person's folder. The tests in pkg/files connect one to a real project.

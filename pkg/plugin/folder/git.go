@@ -15,7 +15,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/gitignore"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/gitignore"
 )
 
 // repository knows what git ignores in the folder, or in a repository inside it, such as a submodule. As in git, the

@@ -11,9 +11,9 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
-	"github.com/altairalabs/omnia-sandboxes/pkg/gitignore"
-	"github.com/altairalabs/omnia-sandboxes/pkg/transfer"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/gitignore"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/transfer"
 )
 
 // listing is what a folder holds.

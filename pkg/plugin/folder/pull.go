@@ -16,8 +16,8 @@ import (
 	"strings"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
-	"github.com/altairalabs/omnia-sandboxes/pkg/transfer"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/transfer"
 )
 
 const stagingDirectory = stateDirectory + "/incoming"

@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/transfer"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/transfer"
 )
 
 // Push is the upload of what has changed in a folder since its last exchange.

@@ -7,8 +7,8 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
-	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 )
 
 const sandboxUID = "7f3c1c0e-5b1d-4f0a-9d55-0c8a2b6e4d11"

@@ -13,10 +13,10 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
-	"github.com/altairalabs/omnia-sandboxes/registry/access"
-	"github.com/altairalabs/omnia-sandboxes/registry/internal/convert"
-	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
 // ErrBeyondGrant refuses a request that a sandbox's token or link may not make.
@@ -73,9 +73,9 @@ func ConfineAcquire(grant *callertoken.Grant, spec *sandbox.SandboxAcquireSpec) 
 	if grant == nil {
 		return
 	}
-	versioned := convert.With(spec, v1alpha1.Convert_sandbox_SandboxAcquireSpec_To_v1alpha1_SandboxAcquireSpec)
+	versioned := restutil.Convert(spec, v1alpha1.Convert_sandbox_SandboxAcquireSpec_To_v1alpha1_SandboxAcquireSpec)
 	grant.Confine(versioned)
-	*spec = *convert.With(versioned, v1alpha1.Convert_v1alpha1_SandboxAcquireSpec_To_sandbox_SandboxAcquireSpec)
+	*spec = *restutil.Convert(versioned, v1alpha1.Convert_v1alpha1_SandboxAcquireSpec_To_sandbox_SandboxAcquireSpec)
 }
 
 // ConfineTouch ties a touch to the claim of the grant, which may be nil, and keeps it from cancelling a release.

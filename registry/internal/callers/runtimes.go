@@ -12,8 +12,8 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
-	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
 )
 
 // CheckEnabled refuses a runtime that is invalid, or may not have sandboxes.

@@ -11,9 +11,9 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/delegation"
-	"github.com/altairalabs/omnia-sandboxes/registry/access"
-	"github.com/altairalabs/omnia-sandboxes/registry/refusal"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/delegation"
 )
 
 // auditSignedIn is the audit annotation with the pseudonym of the user whose browser session a request is about.

@@ -19,14 +19,13 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/registry/access"
-	"github.com/altairalabs/omnia-sandboxes/registry/internal/strategies"
-	"github.com/altairalabs/omnia-sandboxes/registry/printing"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
 // Kind describes one kind of record.
 type Kind[T runtime.Object] struct {
-	strategies.Kind
+	restutil.Kind
 	ShortName      string
 	Parts          func(T) (meta *metav1.ObjectMeta, spec, status any)
 	ValidateUpdate func(next, old T) field.ErrorList
@@ -40,7 +39,7 @@ type Kind[T runtime.Object] struct {
 // strategy has no status subresource: that would separate the rights of two writers, and there is only one.
 type strategy[T runtime.Object] struct {
 	runtime.ObjectTyper
-	strategies.Defaults
+	restutil.Defaults
 	Kind[T]
 }
 
@@ -139,6 +138,6 @@ func (s strategy[T]) attributes(obj runtime.Object) (labels.Set, fields.Set, err
 }
 
 func (s strategy[T]) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
-	return printing.Table(obj, options, s.Columns,
+	return restutil.Table(obj, options, s.Columns,
 		func(item runtime.Object, age string) []any { return s.Cells(item.(T), age) })
 }

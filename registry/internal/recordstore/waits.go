@@ -9,8 +9,8 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/utils/clock"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/fairshare"
-	"github.com/altairalabs/omnia-sandboxes/registry/watching"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/fairshare"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
 // MaxWaiting is how many calls may wait for records of one kind in one replica. Further ones are answered at once.
@@ -44,12 +44,12 @@ func Await[T metav1.Object](ctx context.Context, in *REST, w Waits, record T, lo
 // learn the name of what it has started.
 func WatchUntil[T metav1.Object](ctx context.Context, in *REST, w Waits, record T, longest time.Duration,
 	wanted func(T) bool) T {
-	named := watching.Objects(in, fields.OneTermEqualSelector("metadata.name", record.GetName()))
+	named := restutil.ListWatch(in, fields.OneTermEqualSelector("metadata.name", record.GetName()))
 	events, err := named.WatchWithContext(ByServer(ctx, in), metav1.ListOptions{ResourceVersion: "0"})
 	if err != nil {
 		return record
 	}
-	defer watching.Stop(events)
+	defer restutil.StopWatch(events)
 	timer := w.Clock.NewTimer(longest)
 	defer timer.Stop()
 	for !wanted(record) {

@@ -14,7 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/test/measure"
 	"github.com/altairalabs/omnia-sandboxes/test/report"
 )

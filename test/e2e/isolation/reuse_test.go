@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/poduse"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 

@@ -17,9 +17,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/nameserver"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/trust"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/nameserver"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
-	"github.com/altairalabs/omnia-sandboxes/pkg/egress/trust"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 

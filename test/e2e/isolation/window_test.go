@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/canary"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/canary"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 

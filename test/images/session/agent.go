@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/agentapi"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/agentapi"
 )
 
 // agent needs nothing but the files of its pod, and HTTP.

@@ -9,7 +9,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/usage"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/usage"
 	"github.com/altairalabs/omnia-sandboxes/test/doubles"
 )
 

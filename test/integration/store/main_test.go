@@ -19,8 +19,8 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/storeguard"
 	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver"
-	"github.com/altairalabs/omnia-sandboxes/pkg/storeguard"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 	"github.com/altairalabs/omnia-sandboxes/test/framework/inside"
 )

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/storeguard"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/storeguard"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 

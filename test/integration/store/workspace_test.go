@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/mounts"
-	"github.com/altairalabs/omnia-sandboxes/pkg/storeguard"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/mounts"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/storeguard"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 

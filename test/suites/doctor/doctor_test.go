@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/doctor"
+	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/doctor"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 	"github.com/altairalabs/omnia-sandboxes/test/suites/internal/actor"
 )

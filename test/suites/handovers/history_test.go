@@ -19,7 +19,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/reuse"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 

@@ -21,7 +21,7 @@ import (
 	tracingapi "k8s.io/component-base/tracing/api/v1"
 	"k8s.io/utils/ptr"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/usage"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/usage"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/version"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/version"
 	"github.com/altairalabs/omnia-sandboxes/test/suites/internal/upgrade"
 )
 

@@ -23,9 +23,9 @@ import (
 	"k8s.io/utils/lru"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
-	"github.com/altairalabs/omnia-sandboxes/internal/fairqueue"
-	"github.com/altairalabs/omnia-sandboxes/internal/jsonlog"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/accounting"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/jsonlog"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/fairqueue"
 )
 
 const (

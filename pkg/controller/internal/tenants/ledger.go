@@ -8,7 +8,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/accounting"
 )
 
 // ledger measures for how long each Sandbox reserves its resources. It follows each change instead of taking samples,

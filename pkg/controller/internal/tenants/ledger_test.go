@@ -12,7 +12,7 @@ import (
 	testingclock "k8s.io/utils/clock/testing"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/accounting"
 )
 
 func TestLedger_ChargesEachNamespaceForTheTimeThatItsPodsRan(t *testing.T) {

@@ -15,10 +15,10 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/accounting"
-	"github.com/altairalabs/omnia-sandboxes/internal/tenantmetrics"
-	"github.com/altairalabs/omnia-sandboxes/pkg/controller/setup"
-	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/accounting"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	servermetrics "github.com/altairalabs/omnia-sandboxes/internal/server/metrics"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
 
 // interval is how far the counters lag behind a sandbox that does not change.
@@ -36,8 +36,8 @@ var (
 )
 
 func describe(name, help string, labels ...string) *metrics.Desc {
-	labels = append([]string{tenantmetrics.Label}, labels...)
-	return metrics.NewDesc(tenantmetrics.Prefix+name, help, labels, nil, metrics.ALPHA, "")
+	labels = append([]string{servermetrics.TenantLabel}, labels...)
+	return metrics.NewDesc(servermetrics.TenantPrefix+name, help, labels, nil, metrics.ALPHA, "")
 }
 
 type meter struct{ setup.Clusters }
@@ -90,10 +90,10 @@ func (m meter) countUse(ctx context.Context) error {
 }
 
 func charge(namespace string, size accounting.Size, period time.Duration) {
-	label, seconds := tenantmetrics.For(namespace), period.Seconds()
-	tenantmetrics.SandboxSeconds.WithLabelValues(label).Add(seconds)
-	tenantmetrics.CPUSeconds.WithLabelValues(label).Add(seconds * size.CPU)
-	tenantmetrics.MemorySeconds.WithLabelValues(label).Add(seconds * float64(size.MemoryBytes))
+	label, seconds := servermetrics.ForTenant(namespace), period.Seconds()
+	servermetrics.SandboxSeconds.WithLabelValues(label).Add(seconds)
+	servermetrics.CPUSeconds.WithLabelValues(label).Add(seconds * size.CPU)
+	servermetrics.MemorySeconds.WithLabelValues(label).Add(seconds * float64(size.MemoryBytes))
 }
 
 // startSeries gives each namespace with an AgentRuntime its counters, because Prometheus does not see an increase from
@@ -106,7 +106,7 @@ func (m meter) startSeries(ctx context.Context) {
 	for i := range runtimes.Items {
 		namespace := runtimes.Items[i].Namespace
 		charge(namespace, accounting.Size{}, 0)
-		tenantmetrics.QueueTimeouts.WithLabelValues(tenantmetrics.For(namespace))
+		servermetrics.QueueTimeouts.WithLabelValues(servermetrics.ForTenant(namespace))
 	}
 }
 
@@ -123,7 +123,7 @@ func (m meter) countSandboxes(set setup.SetGauge) error {
 	err := m.Own.List(context.Background(), &all, fromCache...)
 	counts := map[[2]string]float64{}
 	for _, s := range setup.Pointers(all.Items) {
-		counts[[2]string{tenantmetrics.For(s.Namespace), string(s.Status.Phase)}]++
+		counts[[2]string{servermetrics.ForTenant(s.Namespace), string(s.Status.Phase)}]++
 	}
 	for labels, count := range counts {
 		set(sandboxesDesc, count, labels[:]...)
@@ -140,7 +140,7 @@ func (m meter) countQueues(set setup.SetGauge) error {
 	}
 	queues := map[string]queue{}
 	for _, claim := range setup.Pointers(all.Items) {
-		label := tenantmetrics.For(claim.Namespace)
+		label := servermetrics.ForTenant(claim.Namespace)
 		q := queues[label]
 		if claim.Status.Phase == v1alpha1.PhaseQueued {
 			q.depth++

@@ -13,7 +13,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/jsonlog"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/jsonlog"
 )
 
 // Limits in bytes, and that of the number of paths.

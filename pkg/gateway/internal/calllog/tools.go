@@ -7,7 +7,7 @@ import (
 
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/jsonlog"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/jsonlog"
 )
 
 // toolKinds has our own tools. The arguments of any other tool stay out of the log, because they could be anything.

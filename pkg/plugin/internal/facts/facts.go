@@ -11,9 +11,9 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/reuse"
-	"github.com/altairalabs/omnia-sandboxes/pkg/explain"
-	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/explain"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/lookup"
 )

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	clocktesting "k8s.io/utils/clock/testing"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/waittest"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
 )
 
 func TestJoin_TheClientStopsSending_ItGetsItsAnswer_AndSilenceEndsTheTunnel(t *testing.T) {

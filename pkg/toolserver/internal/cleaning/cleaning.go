@@ -13,7 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/poduse"
 )
 
 var errChanged = errors.New("the pod's mounts, addresses or working folder have changed since it started")

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/poduse"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/poduse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/xattr"
 )
 

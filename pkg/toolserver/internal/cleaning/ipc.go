@@ -6,7 +6,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/users"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/users"
 )
 
 // ipcObject is a System V message queue, semaphore set or shared memory segment.

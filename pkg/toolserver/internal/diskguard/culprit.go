@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/disklimit"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/disklimit"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/diskuse"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/diskuse"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/disklimit"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/process"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/disklimit"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 )
 
 const (

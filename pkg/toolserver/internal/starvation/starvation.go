@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/cgroup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/cgroup"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/cgroup"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/cgroup"
 )
 
 const ms = time.Millisecond

@@ -15,7 +15,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
 )
 
 const (

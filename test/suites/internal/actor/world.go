@@ -15,8 +15,8 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
-	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 

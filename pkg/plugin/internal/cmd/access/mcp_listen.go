@@ -14,11 +14,11 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/headerlimit"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/keys"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/callertoken"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/preview"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
-	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
-	"github.com/altairalabs/omnia-sandboxes/pkg/headerlimit"
-	"github.com/altairalabs/omnia-sandboxes/pkg/keys"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/lookup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/terminal"
 )

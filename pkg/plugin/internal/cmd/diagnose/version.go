@@ -12,10 +12,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/version"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cli"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/terminal"
-	"github.com/altairalabs/omnia-sandboxes/pkg/version"
 )
 
 type versionOptions struct {

@@ -17,7 +17,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cli"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/kubectl"
-	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/tarcopy"
+	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/tarcopy"
 )
 
 type cpOptions struct {

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
-	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cli"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/terminal"

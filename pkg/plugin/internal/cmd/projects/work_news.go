@@ -4,8 +4,8 @@ import (
 	"strconv"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
-	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 )
 
 // news is what has happened to a folder's project since their last exchange.

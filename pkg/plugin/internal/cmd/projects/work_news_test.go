@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/files/task"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 )
 
 func TestFindNews(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/rand"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/lookup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/program"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/terminal"

@@ -17,7 +17,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/pkg/connections"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/connections"
 )
 
 const (

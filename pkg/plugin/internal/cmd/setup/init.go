@@ -21,7 +21,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxvalidation "github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
-	"github.com/altairalabs/omnia-sandboxes/pkg/doctor"
+	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/doctor"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cli"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/kubectl"

@@ -19,7 +19,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/internal/datavolumes"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/datavolumes"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/settings"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/terminal"
 )

@@ -10,7 +10,7 @@ import (
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/units"
-	"github.com/altairalabs/omnia-sandboxes/pkg/explain"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/explain"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cli"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/lookup"

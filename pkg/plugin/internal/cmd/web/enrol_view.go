@@ -17,7 +17,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/graceful"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/httpx"
 )
 
 // viewCalls are the paths below the view that are passed on. A browser that was taken over could have its page ask for
@@ -68,7 +68,7 @@ func (o *enrolOptions) showView(status v1alpha1.SandboxEnrolStatus, listener net
 	})
 	web := &http.Server{ReadHeaderTimeout: 10 * time.Second, Handler: handler}
 	ctx, stop := context.WithCancel(context.Background())
-	go func() { _ = graceful.Serve(ctx, web, listener, time.Second) }() // the person sees if it fails
+	go func() { _ = httpx.ServeGracefully(ctx, web, listener, time.Second) }() // the person sees if it fails
 	address := "http://" + listener.Addr().String()
 	if !listener.Addr().(*net.TCPAddr).IP.IsLoopback() {
 		fmt.Fprintln(o.ErrOut,

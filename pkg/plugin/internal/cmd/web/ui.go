@@ -16,14 +16,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/pkg/explain"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/explain"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/httpx"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/preview"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
-	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/preview"
-	"github.com/altairalabs/omnia-sandboxes/pkg/graceful"
-	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/console"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/acquire"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cli"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
+	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/console"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/facts"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/lookup"
 )
@@ -91,7 +91,7 @@ func (o *uiOptions) run(cmd *cobra.Command, _ []string) error {
 		Handler:           page,
 		BaseContext:       func(net.Listener) context.Context { return ctx },
 	}
-	return graceful.Serve(ctx, web, listener, time.Second)
+	return httpx.ServeGracefully(ctx, web, listener, time.Second)
 }
 
 func listenOnLoopback(address string) (net.Listener, error) {
