@@ -28,13 +28,16 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/neighbours"
 	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/podendpoint"
 	"github.com/altairalabs/omnia-sandboxes/registry/connection"
+	"github.com/altairalabs/omnia-sandboxes/registry/connectionsession"
 	"github.com/altairalabs/omnia-sandboxes/registry/governance"
-	"github.com/altairalabs/omnia-sandboxes/registry/records"
+	"github.com/altairalabs/omnia-sandboxes/registry/projectversion"
 	sandboxregistry "github.com/altairalabs/omnia-sandboxes/registry/sandbox"
-	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim/storage"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxbuild"
+	claimstorage "github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim/storage"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclass"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxkey"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxpool"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxsnapshot"
 )
 
 // Server serves the sandbox.omnia group.
@@ -42,10 +45,10 @@ type Server struct {
 	Generic *genericapiserver.GenericAPIServer
 
 	neighbours *neighbours.Reader
-	claims     *storage.Storage
+	claims     *claimstorage.Storage
 	free       *sandboxregistry.Free
-	versions   *records.Versions
-	snapshots  *records.Snapshots
+	versions   *projectversion.Versions
+	snapshots  *sandboxsnapshot.Snapshots
 	governance *governance.Storage
 	etcd       *txn.Client
 	keys       *keystore.Store
@@ -93,7 +96,7 @@ func (c *Config) New() (*Server, error) {
 }
 
 // addResources builds the registries of sandboxes, and installs them beside these resources.
-func (s *Server) addResources(c *Config, completed genericapiserver.CompletedConfig, resources map[string]rest.Storage) (*storage.Storage, error) {
+func (s *Server) addResources(c *Config, completed genericapiserver.CompletedConfig, resources map[string]rest.Storage) (*claimstorage.Storage, error) {
 	classes, err := sandboxclass.NewNamespacedREST(Scheme, completed.RESTOptionsGetter, c.ClassPodKeys...)
 	if err != nil {
 		return nil, err
@@ -115,7 +118,7 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 	if err != nil {
 		return nil, err
 	}
-	workspaces, err := c.newWorkspaces(completed.RESTOptionsGetter, boxes, records.Surroundings{
+	workspaces, err := c.newWorkspaces(completed.RESTOptionsGetter, boxes, projectversion.Surroundings{
 		Authorizer: completed.Authorization.Authorizer, Projects: projects.All,
 		VolumeFacts: c.volumeFacts(s.neighbours),
 	})
@@ -126,14 +129,14 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 	if err != nil {
 		return nil, err
 	}
-	sessions, err := records.NewSessions(Scheme, completed.RESTOptionsGetter)
+	sessions, err := connectionsession.New(Scheme, completed.RESTOptionsGetter)
 	if err != nil {
 		return nil, err
 	}
-	if s.snapshots, err = records.NewSnapshots(Scheme, completed.RESTOptionsGetter, c.Clock, c.Snapshots.NamespaceCount); err != nil {
+	if s.snapshots, err = sandboxsnapshot.New(Scheme, completed.RESTOptionsGetter, c.Clock, c.Snapshots.NamespaceCount); err != nil {
 		return nil, err
 	}
-	builds, err := records.NewBuilds(Scheme, completed.RESTOptionsGetter, c.Snapshots.NamespaceCount)
+	builds, err := sandboxbuild.New(Scheme, completed.RESTOptionsGetter, c.Snapshots.NamespaceCount)
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +148,7 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 	}
 	c.credentials.keys, c.credentials.ring = callerKeys, c.Keys.Ring
 	namespaces := c.Generic.SharedInformerFactory.Core().V1().Namespaces().Lister()
-	claims, err := storage.NewStorage(storage.Config{
+	claims, err := claimstorage.NewStorage(claimstorage.Config{
 		Scheme: Scheme, RESTOptions: shared, Etcd: c.Etcd, Clock: c.Clock, Neighbours: s.neighbours, Workspaces: workspaces,
 		Classes: sandboxclass.Finder{Namespaced: classes, ClusterWide: clusterClasses, Namespaces: namespaces}.Find,
 		Free:    boxes.Free, Pools: pools.Pools.ExistsFor, Pods: boxes.PodFinder(c.Host.CoreV1()), Connections: connections.Find, Keys: c.Keys.Ring,
@@ -217,7 +220,7 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 	return claims, s.install(claims, resources)
 }
 
-func (s *Server) install(claims *storage.Storage, resources map[string]rest.Storage) error {
+func (s *Server) install(claims *claimstorage.Storage, resources map[string]rest.Storage) error {
 	group := genericapiserver.NewDefaultAPIGroupInfo(sandbox.GroupName, Scheme, runtime.NewParameterCodec(Scheme), Codecs)
 	group.NegotiatedSerializer = withoutProtobuf{Codecs}
 	group.VersionedResourcesStorageMap[v1alpha1.SchemeGroupVersion.Version] = resources

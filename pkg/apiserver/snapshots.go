@@ -14,7 +14,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
-	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim/storage"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxbuild"
 )
 
 // SnapshotOptions are the options of snapshots. The help of their flags describes them.
@@ -83,9 +83,9 @@ func (o *SnapshotOptions) forControllers() setup.Snapshots {
 	return setup.Snapshots{SnapshotLimits: limits, TokenFile: o.TokenFile}
 }
 
-func (c *Config) uploads() storage.Uploads {
+func (c *Config) uploads() sandboxbuild.Uploads {
 	store := func(ctx context.Context) (snapshotapi.Client, error) {
 		return c.Snapshots.StoreAt(c.Host.CoreV1().Services(c.Namespace).Get(ctx, snapshotapi.StoreName, metav1.GetOptions{}))
 	}
-	return storage.Uploads{Limits: c.Snapshots.SnapshotLimits, Store: store, Revoked: c.credentials.revoked}
+	return sandboxbuild.Uploads{Limits: c.Snapshots.SnapshotLimits, Store: store, Revoked: c.credentials.revoked}
 }

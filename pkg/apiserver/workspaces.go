@@ -23,9 +23,10 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/server/delegation"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/neighbours"
-	"github.com/altairalabs/omnia-sandboxes/registry/records"
+	"github.com/altairalabs/omnia-sandboxes/registry/projectversion"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandbox"
-	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim/storage"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
+	"github.com/altairalabs/omnia-sandboxes/registry/workspacedirectory"
 )
 
 // WorkspaceOptions are the options of workspaces, mounts and promotions. The help of their flags describes them.
@@ -116,15 +117,15 @@ func (o *WorkspaceOptions) forControllers() setup.Workspaces {
 
 // newWorkspaces builds the registries of workspaces, and what else claims need for their mounts.
 func (c *Config) newWorkspaces(getter generic.RESTOptionsGetter, boxes *sandbox.Storage,
-	in records.Surroundings) (out storage.Workspaces, err error) {
+	in projectversion.Surroundings) (out sandboxclaim.Workspaces, err error) {
 	out.Sandboxes, out.Users = boxes.Find, delegation.New(c.Workspaces.Issuer, c.Workspaces.JWKS, clock.RealClock{})
 	if out.Roles, err = c.Workspaces.roles(); err != nil {
 		return out, err
 	}
-	if out.Directories, err = records.NewDirectories(Scheme, getter, c.Etcd, c.Workspaces.MaxDirectories); err != nil {
+	if out.Directories, err = workspacedirectory.New(Scheme, getter, c.Etcd, c.Workspaces.MaxDirectories); err != nil {
 		return out, err
 	}
-	out.Versions, err = records.NewVersions(Scheme, getter, c.Clock, in)
+	out.Versions, err = projectversion.New(Scheme, getter, c.Clock, in)
 	return out, err
 }
 

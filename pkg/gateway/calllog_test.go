@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 )
 
 // lines receives each line of the log of calls.
@@ -24,7 +25,7 @@ func (l lines) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func logsTo(log lines) func(*Config) { return func(c *Config) { c.CallLog = log } }
+func logsTo(log lines) func(*core.Config) { return func(c *core.Config) { c.CallLog = log } }
 
 func gzipped(text string) string {
 	var out bytes.Buffer

@@ -48,7 +48,7 @@ func (w *world) stream(method, url, body string, headers ...string) string {
 // throughProxy makes the gateway the plugin's, and returns a token that it accepts. The sandbox plays the proxy too.
 func (w *world) throughProxy() (token string) {
 	var err error
-	w.Reach, err = ByProxy(&rest.Config{Host: w.sandbox.URL})
+	w.Reach, err = core.ByProxy(&rest.Config{Host: w.sandbox.URL})
 	require.NoError(w.t, err)
 	w.OwnSeal = &keys.Seal{}
 	w.with(func() { w.anyToken = true })
@@ -91,7 +91,7 @@ func (f dialerFunc) DialContext(ctx context.Context, network, address string) (n
 
 func TestRun_OfWhichAKeptConnectionTookNothing_WaitsForTheSandbox(t *testing.T) {
 	w, broken := streamsWorld(t, runs), &atomic.Bool{}
-	w.Reach = Directly(dialerFunc(func(ctx context.Context, network, address string) (net.Conn, error) {
+	w.Reach = core.Directly(dialerFunc(func(ctx context.Context, network, address string) (net.Conn, error) {
 		if broken.Swap(false) {
 			return nil, syscall.ECONNREFUSED
 		}
@@ -125,7 +125,7 @@ func TestDownload_ThatArrivedBeforeItsSandboxDied_IsNotSentToTheNextOne(t *testi
 			panic(http.ErrAbortHandler)
 		}
 	})
-	w.Reach = Directly(dialerFunc(func(ctx context.Context, network, address string) (net.Conn, error) {
+	w.Reach = core.Directly(dialerFunc(func(ctx context.Context, network, address string) (net.Conn, error) {
 		if dead.Swap(false) {
 			return nil, syscall.ECONNREFUSED
 		}

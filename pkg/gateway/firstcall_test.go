@@ -11,6 +11,8 @@ import (
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 	"github.com/stretchr/testify/assert"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/internal/mcpapi"
 )
 
 // toolServerWorld has a server that names the pod of a new sandbox. methods returns what the sandbox has been asked.
@@ -43,7 +45,7 @@ func TestFirstCall_IsOneAcquireAndOneRequestToTheToolServer(t *testing.T) {
 	assert.Equal(t, "tools/call", methods())
 
 	for range 2 {
-		assert.Contains(t, w.post("", toolsList), MetaInstructions+`":"Count first."`)
+		assert.Contains(t, w.post("", toolsList), mcpapi.MetaInstructions+`":"Count first."`)
 	}
 	assert.Equal(t, "tools/call initialize tools/list tools/list", methods())
 }

@@ -66,7 +66,7 @@ func TestClientsOfEachRevision_CallServersOfEachKind(t *testing.T) {
 				assert.Empty(t, count("1"))
 				assert.Empty(t, count(tt.second))
 				w.with(func() { w.exists = false })
-				assert.Equal(t, []mcp.Content{&mcp.TextContent{Text: NewSandbox}}, count("1"))
+				assert.Equal(t, []mcp.Content{&mcp.TextContent{Text: core.NewSandbox}}, count("1"))
 				_, err = client.CallTool(t.Context(), &mcp.CallToolParams{Name: "none"})
 				assert.ErrorContains(t, err, `unknown tool "none"`)
 				_ = client.Close()
@@ -97,7 +97,7 @@ func TestSandboxNotReady_SaysWhatItWaitsFor(t *testing.T) {
 	said := w.post("", toolCall("count"))
 	assert.Contains(t, said, `"message":"Pending: Unschedulable: 0/3 nodes","progress":1`)
 	assert.Contains(t, said, "NotReady: the sandbox is not ready yet (Pending: Unschedulable: 0/3 nodes); call again")
-	assert.Contains(t, said, NewSandbox)
+	assert.Contains(t, said, core.NewSandbox)
 	assert.Contains(t, w.heard(), `"waitSeconds":2}`)
 
 	w.with(func() { w.refusals["acquire"] = apierrors.NewServiceUnavailable("no endpoints") })
@@ -276,7 +276,7 @@ func TestByProxy_TellsTheAPIServersAnswersFromTheSandboxs(t *testing.T) {
 	const proxy = "/apis/sandbox.omnia/v1alpha1/namespaces/team/sandboxclaims/claim/proxy/mcp"
 	w := newWorld(t, func(s *mcp.Server) http.Handler { return http.StripPrefix(proxy, overSSE(s)) })
 	var err error
-	w.Reach, err = ByProxy(&rest.Config{Host: w.sandbox.URL})
+	w.Reach, err = core.ByProxy(&rest.Config{Host: w.sandbox.URL})
 	require.NoError(t, err)
 	assert.Contains(t, w.post("?transport=sse", toolCall("count")), `"Calls":1`)
 	for code, want := range map[int]string{403: "Forbidden: why", 409: "Unreachable", 502: "Interrupted"} {
@@ -295,7 +295,7 @@ func TestWokenSandbox_GetsANewSession_AndIsNotCalledNew(t *testing.T) {
 	for calls := 1; calls <= 2; calls++ {
 		said := w.post("", toolCall("count"))
 		assert.Contains(t, said, fmt.Sprint(`"Calls":`, calls))
-		assert.NotContains(t, said, NewSandbox)
+		assert.NotContains(t, said, core.NewSandbox)
 	}
 }
 
@@ -326,5 +326,5 @@ func TestCall_OfWhichAKeptConnectionTookNothing_IsNotSent(t *testing.T) {
 	defer session.Close()
 	broken.Store(true)
 	_, err = session.Call(t.Context(), upstream.Call{Method: "tools/list"})
-	assert.ErrorAs(t, err, &upstream.NotSentError{})
+	assert.ErrorAs(t, err, &core.NotSentError{})
 }

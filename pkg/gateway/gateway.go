@@ -30,36 +30,10 @@ const (
 	DefaultMaxCalls = 1000
 )
 
-// The packages core and mcpapi describe these names.
-type (
-	Config       = core.Config
-	Route        = core.Route
-	Authenticate = core.Authenticate
-)
-
-const (
-	ReasonNotReady         = core.ReasonNotReady
-	ReasonUnreachable      = core.ReasonUnreachable
-	ReasonNoMCPServer      = core.ReasonNoMCPServer
-	ReasonInterrupted      = core.ReasonInterrupted
-	ReasonPreviewsDisabled = core.ReasonPreviewsDisabled
-	NewSandbox             = core.NewSandbox
-	MetaReason             = mcpapi.MetaReason
-	MetaNotice             = mcpapi.MetaNotice
-	MetaDisruption         = mcpapi.MetaDisruption
-	MetaInstructions       = mcpapi.MetaInstructions
-)
-
-var (
-	Directly        = core.Directly
-	ByProxy         = core.ByProxy
-	PassCallerToken = core.PassCallerToken
-)
-
-// ForCallers wraps the transport of Config.API for a gateway in the cluster. It is PassCallerToken, and also sends the
-// renewals of a namespace in batches.
+// ForCallers wraps the transport of core.Config.API for a gateway in the cluster. It is core.PassCallerToken, and also
+// sends the renewals of a namespace in batches.
 func ForCallers(next http.RoundTripper) http.RoundTripper {
-	return PassCallerToken(renewals.NewTransport(next, clock.RealClock{}))
+	return core.PassCallerToken(renewals.NewTransport(next, clock.RealClock{}))
 }
 
 // Gateway passes tool calls and streams on to sandboxes.
@@ -69,7 +43,7 @@ type Gateway struct {
 }
 
 // New returns a Gateway, which must be closed.
-func New(config Config) *Gateway {
+func New(config core.Config) *Gateway {
 	g := core.New(config)
 	return &Gateway{Gateway: g, mcp: mcpapi.New(g)}
 }
@@ -81,13 +55,13 @@ func (g *Gateway) Close() {
 }
 
 // Serve serves one MCP client on one route, until the client or ctx ends.
-func (g *Gateway) Serve(ctx context.Context, transport mcp.Transport, route Route) error {
+func (g *Gateway) Serve(ctx context.Context, transport mcp.Transport, route core.Route) error {
 	return g.mcp.Serve(ctx, transport, route)
 }
 
 // Handler serves MCP, the API of our packages, E2B's routes, the streams of sandboxes, and previews. There may be
 // maxCalls calls in flight, as many acquires of /api, and as many streams. One caller gets half of each at most.
-func (g *Gateway) Handler(authenticate Authenticate, maxCalls int) http.Handler {
+func (g *Gateway) Handler(authenticate core.Authenticate, maxCalls int) http.Handler {
 	callers := edge.NewCallers(g.Gateway, authenticate, maxCalls)
 	streaming := streams.New(g.Gateway, callers.Reviews, maxCalls)
 	mux := http.NewServeMux()

@@ -17,6 +17,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/mcpserver"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 )
 
 const evicted = "It was evicted. All processes and files from before are gone."
@@ -62,11 +63,11 @@ func TestDisruption_IsToldInTheFirstResult_WhereTheSchemaAllows(t *testing.T) {
 
 func TestNewSandbox_IsToldInTheStructuredContent_AlsoIfAListCreatedIt(t *testing.T) {
 	w := newWorld(t, withOurTools)
-	assert.Contains(t, w.post("", toolCall("ours")), `"sandbox_notice":"`+NewSandbox)
+	assert.Contains(t, w.post("", toolCall("ours")), `"sandbox_notice":"`+core.NewSandbox)
 	assert.NotContains(t, w.heard(), "reportedDisruption", "a first sandbox costs no write")
 	w.with(func() { w.exists = false; w.disrupt(v1alpha1.ReasonClaimEnded) })
 	w.post("", toolsList)
-	assert.Contains(t, w.post("", toolCall("ours")), `"sandbox_notice":"It was evicted. `+NewSandbox)
+	assert.Contains(t, w.post("", toolCall("ours")), `"sandbox_notice":"It was evicted. `+core.NewSandbox)
 }
 
 func TestDisruption_BetweenAcquireAndConnection_IsNotMissed(t *testing.T) {

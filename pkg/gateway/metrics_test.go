@@ -41,7 +41,7 @@ func TestMetrics_DoNotCountAsUse_AlsoAfterADisruption(t *testing.T) {
 func TestMetrics_LeaveOutTheTimeInAPool(t *testing.T) {
 	w := metricsWorld(t, http.StatusOK,
 		`[{"time": "2026-01-02T03:04:00Z"}, {"time": "2026-01-02T03:04:05Z"}, {"time": "2026-01-02T03:04:07Z"}]`)
-	runtime := core.Runtime{Gateway: w.Gateway.Gateway, Route: Route{Namespace: "team", Runtime: "agent"}}
+	runtime := core.Runtime{Gateway: w.Gateway.Gateway, Route: core.Route{Namespace: "team", Runtime: "agent"}}
 	for second, want := range map[int][]int{5: {5, 7}, 9: {7}} { // the node's clock may be behind
 		info := w.found
 		info.CreatedAt = metav1.NewMicroTime(time.Date(2026, 1, 2, 3, 4, second, 0, time.UTC))

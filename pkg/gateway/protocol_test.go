@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/transport"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/internal/mcpapi"
 )
 
 func TestSandboxPingsAndClosesEachConnection_CausesFewAPICalls_AndNoUse(t *testing.T) {
@@ -118,7 +119,7 @@ func TestInstructions_ComeWithTheTools_OrOnRequestAtTheStart(t *testing.T) {
 				tools, err = client.ListTools(t.Context(), nil)
 				require.NoError(t, err, kind)
 				require.Len(t, tools.Tools, 3)
-				assert.Equal(t, "Count first.", tools.Meta[MetaInstructions])
+				assert.Equal(t, "Count first.", tools.Meta[mcpapi.MetaInstructions])
 				return client.InitializeResult().Instructions, tools
 			}
 			atStart, tools := connect("")

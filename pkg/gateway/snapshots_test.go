@@ -60,7 +60,7 @@ func newSnapshotWorld(t *testing.T, phases ...v1alpha1.SnapshotPhase) *world {
 }
 
 func (w *world) awaitSnapshot(ctx context.Context) (v1alpha1.SnapshotInfo, error) {
-	runtime := core.Runtime{Gateway: w.Gateway.Gateway, Route: Route{Namespace: "team", Runtime: "agent"}}
+	runtime := core.Runtime{Gateway: w.Gateway.Gateway, Route: core.Route{Namespace: "team", Runtime: "agent"}}
 	return runtime.AwaitSnapshot(core.WithToken(ctx, goodToken), &w.found, v1alpha1.SnapshotTakeSpec{})
 }
 

@@ -28,6 +28,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxv1alpha1 "github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/typed/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 )
 
 const (
@@ -72,7 +73,7 @@ type world struct {
 	running, cancelled chan struct{} // of the tool hang
 }
 
-func newWorld(t *testing.T, serve func(*mcp.Server) http.Handler, changes ...func(*Config)) *world {
+func newWorld(t *testing.T, serve func(*mcp.Server) http.Handler, changes ...func(*core.Config)) *world {
 	w := &world{
 		t: t, clock: clocktesting.NewFakeClock(time.Now()), refusals: map[string]*apierrors.StatusError{},
 		running: make(chan struct{}, 10), cancelled: make(chan struct{}, 10),
@@ -87,9 +88,9 @@ func newWorld(t *testing.T, serve func(*mcp.Server) http.Handler, changes ...fun
 	}))
 	w.pod = w.sandbox.Listener.Addr().String()
 	api := httptest.NewServer(w)
-	w.api = &rest.Config{Host: api.URL, QPS: -1, WrapTransport: PassCallerToken}
-	config := Config{
-		API: sandboxv1alpha1.NewForConfigOrDie(w.api), Reach: Directly(&net.Dialer{}),
+	w.api = &rest.Config{Host: api.URL, QPS: -1, WrapTransport: core.PassCallerToken}
+	config := core.Config{
+		API: sandboxv1alpha1.NewForConfigOrDie(w.api), Reach: core.Directly(&net.Dialer{}),
 		Wait: DefaultWait, Clock: skipsPauses{w.clock},
 	}
 	for _, change := range changes {

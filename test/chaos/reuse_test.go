@@ -18,7 +18,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
@@ -71,7 +70,7 @@ func (a *counter) callsAnyReplica(work context.Context, t *testing.T, replicas *
 		number++
 		address.Host = replicas.Replicas[rand.IntN(len(replicas.Replicas))].Status.PodIP + ":8080"
 		said, _ := a.Run(t.Context(), address.String(), fmt.Sprintf(tallies, session, number))
-		hasNotice := strings.Contains(said, gateway.MetaNotice)
+		hasNotice := strings.Contains(said, "sandbox.omnia/notice")
 		told = told || hasNotice
 		found := tallied.FindStringSubmatch(said)
 		if found == nil { // it was interrupted

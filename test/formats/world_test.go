@@ -21,6 +21,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/server/keystore"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotstore/storetest"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
@@ -158,10 +159,10 @@ type localGateway struct {
 func (w *world) gateway() localGateway {
 	config, err := w.AsGateway(w.t.Context())
 	require.NoError(w.t, err)
-	config.Wrap(gateway.PassCallerToken)
-	g := gateway.New(gateway.Config{
+	config.Wrap(core.PassCallerToken)
+	g := gateway.New(core.Config{
 		API:   versioned.NewForConfigOrDie(config).SandboxV1alpha1(),
-		Reach: gateway.Directly(&net.Dialer{}),
+		Reach: core.Directly(&net.Dialer{}),
 		Wait:  gateway.DefaultWait,
 		Clock: clock.RealClock{},
 	})

@@ -37,6 +37,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/preview"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 )
 
 const (
@@ -114,8 +115,8 @@ func (o *Options) Run(ctx context.Context) error {
 		return err
 	}
 	dialer := sandboxDialer(silenceLimit)
-	settings := gateway.Config{
-		API: api, Reach: gateway.Directly(dialer), Dialer: dialer,
+	settings := core.Config{
+		API: api, Reach: core.Directly(dialer), Dialer: dialer,
 		Wait: o.Wait, Clock: clock.RealClock{}, Previews: o.Previews,
 	}
 	if o.LogCalls {
@@ -145,7 +146,7 @@ func (o *Options) Run(ctx context.Context) error {
 }
 
 // reviewed takes the ServiceAccounts of a namespace for one caller, because a tenant can make any number of them.
-func reviewed(tokens authenticator.Token) gateway.Authenticate {
+func reviewed(tokens authenticator.Token) core.Authenticate {
 	invalid := apierrors.NewUnauthorized("the token is missing, has expired, or is not for the audience sandbox-gateway: " +
 		"mount a projected ServiceAccount token, or run kubectl create token NAME --audience=sandbox-gateway")
 	return func(ctx context.Context, token string) (string, error) {

@@ -12,6 +12,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/version"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 )
 
 // toolResult has the fields of the tools' results that doctor reads.
@@ -28,16 +29,16 @@ func (t *trial) transport(ctx context.Context, s *v1alpha1.Sandbox) (mcp.Transpo
 		endpoint := strings.Join([]string{t.tunnel.url, "mcp", t.namespace, ownName, s.Spec.Sandbox, s.Spec.Sandbox}, "/")
 		return &mcp.StreamableClientTransport{Endpoint: endpoint, HTTPClient: t.tunnel.client, DisableStandaloneSSE: true}, nil
 	}
-	reach, err := gateway.ByProxy(t.REST)
+	reach, err := core.ByProxy(t.REST)
 	if err != nil {
 		return nil, err
 	}
-	local := gateway.New(gateway.Config{API: t.Actions, Reach: reach, Wait: gateway.DefaultWait, Clock: clock.RealClock{}})
+	local := gateway.New(core.Config{API: t.Actions, Reach: reach, Wait: gateway.DefaultWait, Clock: clock.RealClock{}})
 	near, far := mcp.NewInMemoryTransports()
 	go func() {
 		defer local.Close()
 		// The client's call reports a failure, and the end of its session ends this one.
-		_ = local.Serve(ctx, far, gateway.Route{Namespace: t.namespace, Runtime: ownName, Session: s.Spec.Sandbox, Sandbox: s.Spec.Sandbox})
+		_ = local.Serve(ctx, far, core.Route{Namespace: t.namespace, Runtime: ownName, Session: s.Spec.Sandbox, Sandbox: s.Spec.Sandbox})
 	}()
 	return near, nil
 }

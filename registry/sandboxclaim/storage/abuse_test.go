@@ -50,7 +50,7 @@ func TestAcquire_TooManyClaimsWait_IsRefusedUntilOneGetsASandbox(t *testing.T) {
 	_, err = w.acquire(w.agent(), anyClaim, acquireOf("s0", "shell/default", 0))
 	require.NoError(t, err, "a claim that waits already is still acquired")
 
-	w.set(ClaimName("my-agent", "s0", "shell/default"), func(s *sandbox.SandboxClaimStatus) { s.SandboxName = "a-sandbox" })
+	w.set(sandboxclaim.Name("my-agent", "s0", "shell/default"), func(s *sandbox.SandboxClaimStatus) { s.SandboxName = "a-sandbox" })
 	require.Eventually(t, func() bool { return !full() }, patience, time.Millisecond)
 	_, err = w.acquire(w.agent(), anyClaim, acquireOf("more", "shell/default", 0))
 	require.NoError(t, err)
@@ -58,7 +58,7 @@ func TestAcquire_TooManyClaimsWait_IsRefusedUntilOneGetsASandbox(t *testing.T) {
 
 func TestBacklog_FollowsEachClaim(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	for what, ends := range map[string]func(){
 		"it is deleted":     func() { require.NoError(t, w.deleteClaim(w.get(name))) },
 		"it fails":          func() { w.becomes(name, sandbox.PhaseFailed, v1alpha1.ReasonClassNotFound, "") },
@@ -77,7 +77,7 @@ func TestBacklog_FollowsEachClaim(t *testing.T) {
 // A caller who does not wait must ask again within a minute. Otherwise each such call would leave a claim that nobody ever deletes.
 func TestAcquireWithoutWaiting_NobodyAsksAgain_TheLeaseRunsOut(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	_, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))
 	require.NoError(t, err)
 	claim := w.get(name)
@@ -110,7 +110,7 @@ func TestClaimByHand_NeedsTheRightToActForItsRuntime(t *testing.T) {
 // The agents of a new AgentRuntime do not get the sandboxes of an earlier one of the same name, which Kubernetes deletes a moment later.
 func TestRuntimeMadeAnew_DoesNotGetItsPredecessorsSandboxes(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	w.hold("s", "shell/default")
 	w.becomes(name, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
 	anew := w.runtimes["my-agent"].DeepCopy()
@@ -143,7 +143,7 @@ func (refusesDeletes) Validate(_ context.Context, a admission.Attributes, _ admi
 
 func TestActionThatDeletesAClaim_AsksAdmission(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	w.hold("s", "shell/default")
 	w.writes.Admission = refusesDeletes{admission.NewHandler(admission.Delete)}
 	_, err := w.release(w.agent(), name, sandbox.SandboxReleaseSpec{})

@@ -98,7 +98,7 @@ func TestAcquireWaits(t *testing.T) {
 			w := newWorld(t, 10)
 			body := acquireOf("s", "shell/default", 25)
 			out := w.waiting(w.agent(), body)
-			tt.meanwhile(w, ClaimName("my-agent", "s", "shell/default"))
+			tt.meanwhile(w, sandboxclaim.Name("my-agent", "s", "shell/default"))
 			got, err := w.result(out)
 			require.NoError(t, err)
 			assert.True(t, got.Created)
@@ -119,7 +119,7 @@ func TestAcquireWaits(t *testing.T) {
 
 func TestAcquireHoldsALease(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	first := w.waiting(w.agent(), acquireOf("s", "shell/default", 25))
 	lease := w.get(name).Status.Wait
 	require.NotNil(t, lease)
@@ -186,7 +186,7 @@ func TestAcquireRefusals(t *testing.T) {
 		"limits of another session: no refusal": {func(w *world) { w.hold("other", "shell/a", "shell/b") }, acquireOf("s", "shell/default", 0), "", 0, ""},
 		"failed claims hold no place: no refusal": {func(w *world) {
 			w.hold("s", "shell/a", "shell/b")
-			w.becomes(ClaimName("my-agent", "s", "shell/a"), sandbox.PhaseFailed, "X", "")
+			w.becomes(sandboxclaim.Name("my-agent", "s", "shell/a"), sandbox.PhaseFailed, "X", "")
 		}, acquireOf("s", "shell/default", 0), "", 0, ""},
 	}
 	for name, tt := range tests {
@@ -263,13 +263,13 @@ func TestAcquireDryRun(t *testing.T) {
 	obj, err := w.Acquire.Create(w.agent(), anyClaim, acquireOf("s", "shell/default", 25), nil, &metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
 	require.NoError(t, err)
 	assert.True(t, obj.(*sandbox.SandboxAcquire).Status.Created)
-	_, err = w.writes.Get(w.agent(), ClaimName("my-agent", "s", "shell/default"))
+	_, err = w.writes.Get(w.agent(), sandboxclaim.Name("my-agent", "s", "shell/default"))
 	assert.True(t, apierrors.IsNotFound(err))
 }
 
 func TestAcquireOfABoundClaimIsAUse(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	w.hold("s", "shell/default")
 	w.becomes(name, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
 	before := w.get(name)
@@ -288,7 +288,7 @@ func TestAcquireRecordsRequestedBy(t *testing.T) {
 	body.Spec.RequestedBy = &sandbox.RequestedBy{Subject: "pseudonym", Agent: "helper"}
 	_, err := w.acquire(w.agent(), anyClaim, body)
 	require.NoError(t, err)
-	claim := w.get(ClaimName("my-agent", "s", "shell/default"))
+	claim := w.get(sandboxclaim.Name("my-agent", "s", "shell/default"))
 	assert.Equal(t, &sandbox.RequestedBy{Subject: "pseudonym", Agent: "helper"}, claim.Spec.RequestedBy)
 
 	body = acquireOf("s", "shell/default", 0)

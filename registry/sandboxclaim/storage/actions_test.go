@@ -15,6 +15,7 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 )
 
 func (w *world) touch(ctx context.Context, name string, uid types.UID) (*sandbox.SandboxTouchStatus, error) {
@@ -27,7 +28,7 @@ func (w *world) touch(ctx context.Context, name string, uid types.UID) (*sandbox
 
 func TestTouch(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	w.hold("s", "shell/default")
 	w.becomes(name, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
 	before := w.get(name)
@@ -55,7 +56,7 @@ func TestTouch(t *testing.T) {
 
 func TestTouchRefusals(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	w.hold("s", "shell/default")
 
 	_, err := w.touch(w.agent(), anyClaim, "")
@@ -108,7 +109,7 @@ func TestCallersThatShareAServiceAccount_AskForAndRenewTheOthersSandboxes(t *tes
 	theirs.Spec.AgentRuntime = "other"
 	_, err := w.acquire(w.as("other-facade"), anyClaim, theirs)
 	require.NoError(t, err)
-	name := ClaimName("other", "s", "shell/default")
+	name := sandboxclaim.Name("other", "s", "shell/default")
 	w.becomes(name, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
 	w.clock.Step(15 * time.Minute)
 	_, err = w.touch(w.agent(), name, "")
@@ -152,7 +153,7 @@ func TestClaimByHand(t *testing.T) {
 func TestStatusUpdateKeepsWhatIsWrittenOnce(t *testing.T) {
 	w := newWorld(t, 10)
 	w.hold("s", "shell/default")
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	before := w.get(name)
 	after, err := w.writes.UpdateStatus(w.agent(), before, func(c *sandbox.SandboxClaim) (bool, error) {
 		c.Spec.SessionID, c.Labels, c.OwnerReferences = "x", nil, nil

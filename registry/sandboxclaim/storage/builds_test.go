@@ -17,11 +17,11 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
-	"github.com/altairalabs/omnia-sandboxes/registry/records"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxbuild"
 )
 
-func (w *world) newBuilds(maxCount int) *records.Builds {
-	builds, err := records.NewBuilds(w.etcd.Scheme, w.etcd, maxCount)
+func (w *world) newBuilds(maxCount int) *sandboxbuild.Builds {
+	builds, err := sandboxbuild.New(w.etcd.Scheme, w.etcd, maxCount)
 	require.NoError(w.t, err)
 	w.t.Cleanup(builds.Destroy)
 	require.Eventually(w.t, func() bool { return builds.ReadinessCheck() == nil }, patience, time.Millisecond)

@@ -20,7 +20,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
 )
 
-// connection is a ConnectionFinder. Every Connection exists but "missing", and all have the same host. The cache still has that one.
+// connection is a sandboxclaim.ConnectionFinder. Every Connection exists but "missing", and all have the same host. The cache still has that one.
 func connection(_ context.Context, name, version string) (*v1alpha1.Connection, []txn.Condition, error) {
 	c := &v1alpha1.Connection{ObjectMeta: metav1.ObjectMeta{Name: name}}
 	c.Spec.Hosts, c.Spec.Env = []string{"a.example.com"}, []v1alpha1.EnvVar{{Name: name}}

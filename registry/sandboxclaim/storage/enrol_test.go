@@ -17,6 +17,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/delegation"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 )
 
 // enrolWorld has the Connections shared, own (which is perUser) and tracker, and the classes browser-enrol and shell.
@@ -80,9 +81,9 @@ func TestEnrol_IsRefused(t *testing.T) {
 	}
 	_, err := enrol(w, w.agent(), anyClaim, toOwn)
 	refused{403, "UserNotVerified", "call as the person"}.require(t, err)
-	_, err = enrol(w, w.person("ann"), EnrolmentName("own", delegation.Pseudonym("bob")), toOwn)
+	_, err = enrol(w, w.person("ann"), sandboxclaim.EnrolmentName("own", delegation.Pseudonym("bob")), toOwn)
 	refused{400, "BadRequest", "is not your enrolment"}.require(t, err)
-	_, err = enrol(w, w.person("ann"), EnrolmentName("own", delegation.Pseudonym("ann")), toOwn)
+	_, err = enrol(w, w.person("ann"), sandboxclaim.EnrolmentName("own", delegation.Pseudonym("ann")), toOwn)
 	refused{404, "NotFound", "not found"}.require(t, err)
 }
 
@@ -118,7 +119,7 @@ func TestEnrol_WaitsUntilItsViewAnswers_WhichOnlyItsPersonSees(t *testing.T) {
 	w := enrolWorld(t)
 	bobs, err := enrol(w, w.person("bob"), anyClaim, toOwn)
 	require.NoError(t, err)
-	name, answered := EnrolmentName("own", delegation.Pseudonym("ann")), make(chan sandbox.SandboxEnrolStatus)
+	name, answered := sandboxclaim.EnrolmentName("own", delegation.Pseudonym("ann")), make(chan sandbox.SandboxEnrolStatus)
 	assert.NotEqual(t, name, bobs.ClaimName)
 	go func() {
 		status, err := enrol(w, w.person("ann"), anyClaim,

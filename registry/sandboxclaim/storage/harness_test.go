@@ -252,7 +252,7 @@ func (w *world) ServiceAccount(_ context.Context, r *omniav1alpha1.AgentRuntime)
 	return r.Name + "-facade", nil
 }
 
-// class is a ClassFinder.
+// class is a sandboxclaim.ClassFinder.
 func (w *world) class(_ context.Context, _ string, ref v1alpha1.ClassReference, version string) (*v1alpha1.SandboxClassSpec, []txn.Condition, error) {
 	image, unchanged := w.classes[sandbox.ClassReference{Name: ref.Name, Kind: sandbox.ClassKind(ref.Kind)}], []txn.Condition(nil)
 	if version == txn.FromCache && w.cachedImage != "" {
@@ -317,7 +317,7 @@ func (w *world) waiting(ctx context.Context, body *sandbox.SandboxAcquire) <-cha
 }
 
 func (w *world) exists(body *sandbox.SandboxAcquire) bool {
-	claim, err := w.writes.Get(w.agent(), ClaimName(body.Spec.AgentRuntime, body.Spec.SessionID, body.Spec.Handle))
+	claim, err := w.writes.Get(w.agent(), sandboxclaim.Name(body.Spec.AgentRuntime, body.Spec.SessionID, body.Spec.Handle))
 	return err == nil && claim.Status.Wait != nil
 }
 

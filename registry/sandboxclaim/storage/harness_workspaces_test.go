@@ -20,7 +20,9 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/server/delegation"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/delegation/delegationtest"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
-	"github.com/altairalabs/omnia-sandboxes/registry/records"
+	"github.com/altairalabs/omnia-sandboxes/registry/projectversion"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
+	"github.com/altairalabs/omnia-sandboxes/registry/workspacedirectory"
 )
 
 // maxDirectories is how many WorkspaceDirectories a world may have.
@@ -30,22 +32,22 @@ const maxDirectories = 3
 var issuer = sync.OnceValue(delegationtest.New)
 
 // shellClaim is the claim that most tests acquire.
-var shellClaim = ClaimName("my-agent", "s", "shell/default")
+var shellClaim = sandboxclaim.Name("my-agent", "s", "shell/default")
 
-func (w *world) newWorkspaces(client *txn.Client) Workspaces {
+func (w *world) newWorkspaces(client *txn.Client) sandboxclaim.Workspaces {
 	w.t.Helper()
 	roles, err := mounts.ParseRoles(mounts.DefaultRoles)
 	require.NoError(w.t, err)
-	directories, err := records.NewDirectories(w.etcd.Scheme, options{w.etcd, &w.recordReads}, client, maxDirectories)
+	directories, err := workspacedirectory.New(w.etcd.Scheme, options{w.etcd, &w.recordReads}, client, maxDirectories)
 	require.NoError(w.t, err)
 	w.t.Cleanup(directories.Destroy)
-	versions, err := records.NewVersions(w.etcd.Scheme, w.etcd, w.clock, records.Surroundings{
+	versions, err := projectversion.New(w.etcd.Scheme, w.etcd, w.clock, projectversion.Surroundings{
 		Projects: func(context.Context) (lifecycle.Projects, error) { return nil, nil },
 	})
 	require.NoError(w.t, err)
 	w.t.Cleanup(versions.Destroy)
 	require.Eventually(w.t, func() bool { return directories.ReadinessCheck() == nil && versions.ReadinessCheck() == nil }, patience, time.Millisecond)
-	return Workspaces{
+	return sandboxclaim.Workspaces{
 		Roles: roles, Users: delegation.New(issuer().Name, issuer().JWKSURL, clock.RealClock{}),
 		Directories: directories, Versions: versions, Sandboxes: w.boxes.Find,
 	}

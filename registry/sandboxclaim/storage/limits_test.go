@@ -16,6 +16,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 )
 
 // sessionLimits are the limits for which a claim may be Queued, but for which an acquire does not wait.
@@ -50,7 +51,7 @@ func TestAcquireQueuedForItsSession(t *testing.T) {
 			w := newWorld(t, 10)
 			w.registry.Spec.Sandboxes = append(w.registry.Spec.Sandboxes, w.registry.Spec.Sandboxes[0])
 			w.registry.Spec.Sandboxes[2].Name = "other"
-			claim := ClaimName("my-agent", "s", "shell/default")
+			claim := sandboxclaim.Name("my-agent", "s", "shell/default")
 			out := w.waiting(w.agent(), acquireOf("s", "shell/default", 25))
 			w.fill("s", tt.handles...)
 			w.becomes(claim, sandbox.PhaseQueued, tt.queued, "")
@@ -65,7 +66,7 @@ func TestAcquireQueuedForItsSession(t *testing.T) {
 		})
 		t.Run(name+": created by another call: refused, and left", func(t *testing.T) {
 			w := newWorld(t, 10)
-			claim := ClaimName("my-agent", "s", "shell/default")
+			claim := sandboxclaim.Name("my-agent", "s", "shell/default")
 			w.hold("s", "shell/default")
 			w.fill("s", tt.handles...)
 			before := w.becomes(claim, sandbox.PhaseQueued, tt.queued, "")
@@ -82,7 +83,7 @@ func TestAcquireQueuedForItsSession(t *testing.T) {
 
 func TestAcquireQueuedForItsSessionUnderOthersWaits(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	w.hold("s", "shell/default")
 	first := w.waiting(w.agent(), acquireOf("s", "shell/default", 25))
 	second := w.waiting(w.agent(), acquireOf("s", "shell/default", 25))
@@ -97,7 +98,7 @@ func TestAcquireQueuedForItsSessionUnderOthersWaits(t *testing.T) {
 
 func TestAcquireQueuedForASlotIsWaitedFor(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	out := w.waiting(w.agent(), acquireOf("s", "shell/default", 25))
 	w.becomes(name, sandbox.PhaseQueued, v1alpha1.ReasonCeilingReached, "all in use")
 	got, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))
@@ -113,7 +114,7 @@ func TestAcquireQueuedForASlotIsWaitedFor(t *testing.T) {
 func TestAcquireQueuedForItsSessionThenAdmitted(t *testing.T) {
 	w := newWorld(t, 10)
 	controller := w.replica()
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	out := w.waiting(w.agent(), acquireOf("s", "shell/default", 25))
 	w.fill("s", sessionLimits["maxPerSession"].handles...)
 	admitted := make(chan struct{})
@@ -133,7 +134,7 @@ func TestAcquireQueuedForItsSessionThenAdmitted(t *testing.T) {
 // The claim's status may be a moment old: if the session has room now, the call waits for the next status.
 func TestAcquireQueuedForASessionThatHasRoomByNow(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	w.hold("s", "shell/default")
 	w.becomes(name, sandbox.PhaseQueued, v1alpha1.ReasonSessionLimit, "")
 	out := w.waiting(w.agent(), acquireOf("s", "shell/default", 25))
@@ -178,7 +179,7 @@ func TestAcquireOnTwoReplicas_ASessionNeverHoldsMoreThanItsLimits(t *testing.T) 
 // A limit may be lowered while a call waits, and this replica may know it later than the controller.
 func TestAcquireQueuedForALimitThatWasLoweredMeanwhile(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	w.fill("s", "other/a")
 	out := w.waiting(w.agent(), acquireOf("s", "shell/default", 25))
 	w.becomes(name, sandbox.PhaseQueued, v1alpha1.ReasonSessionLimit, "")

@@ -14,6 +14,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/metrics"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim/internal/claimmetrics"
 )
 
@@ -86,7 +87,7 @@ func TestAcquireIsCountedByOutcome(t *testing.T) {
 // claimsOfEveryOutcome creates a claim for each way in which an acquire of an existing claim can end.
 func claimsOfEveryOutcome(w *world) {
 	w.t.Helper()
-	of := func(session string) string { return ClaimName("my-agent", session, "shell/default") }
+	of := func(session string) string { return sandboxclaim.Name("my-agent", session, "shell/default") }
 	w.hold("bound", "shell/default")
 	w.becomes(of("bound"), sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
 	w.hold("ending", "shell/default")
@@ -150,7 +151,7 @@ func TestWaitingAcquiresAreGauged(t *testing.T) {
 	before := gauge()
 	out := w.waiting(w.agent(), acquireOf("s", "shell/default", 25))
 	assert.InDelta(t, before+1, gauge(), 0)
-	w.becomes(ClaimName("my-agent", "s", "shell/default"), sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
+	w.becomes(sandboxclaim.Name("my-agent", "s", "shell/default"), sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
 	_, err := w.result(out)
 	require.NoError(t, err)
 	assert.InDelta(t, before, gauge(), 0)
@@ -159,7 +160,7 @@ func TestWaitingAcquiresAreGauged(t *testing.T) {
 func TestReleasesAreCounted(t *testing.T) {
 	w := newWorld(t, 10)
 	w.hold("s", "shell/default", "shell/never-bound")
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	w.becomes(name, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
 	release := func(spec sandbox.SandboxReleaseSpec, options ...string) {
 		_, err := w.release(w.agent(), anyClaim, spec, options...)
@@ -217,7 +218,7 @@ func TestWithdrawalsAreCounted(t *testing.T) {
 			ctx, hangUp := context.WithCancel(w.agent())
 			defer hangUp()
 			out := w.waiting(ctx, acquireOf("s", "shell/default", 25))
-			end(w, ClaimName("my-agent", "s", "shell/default"), hangUp)
+			end(w, sandboxclaim.Name("my-agent", "s", "shell/default"), hangUp)
 			_, err := w.result(out)
 			require.Error(t, err)
 			assert.InDelta(t, before+1, withdrawn(t, cause), 0)

@@ -19,7 +19,7 @@ import (
 func ofFormat1(w *world, name string) *sandbox.SandboxClaim {
 	w.t.Helper()
 	w.hold("s", "shell/default")
-	claim := w.get(ClaimName("my-agent", "s", "shell/default"))
+	claim := w.get(sandboxclaim.Name("my-agent", "s", "shell/default"))
 	w.ends(claim)
 	claim.Name, claim.ResourceVersion = name, ""
 	claim.Status.Phase, claim.Status.BoundAt = sandbox.PhaseBound, at(w.clock.Now())
@@ -40,7 +40,7 @@ func awaitCached(w *world, name string) {
 
 var (
 	format1Name = lifecycle.Format1Name("my-agent", "s", "shell/default")
-	todaysName  = ClaimName("my-agent", "s", "shell/default")
+	todaysName  = sandboxclaim.Name("my-agent", "s", "shell/default")
 )
 
 func TestMigrate_RenamesTheClaim_AndItsHandleFindsIt(t *testing.T) {

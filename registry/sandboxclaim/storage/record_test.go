@@ -145,7 +145,7 @@ func updates(w *world, record *sandbox.WorkspaceDirectory) {
 }
 
 func TestRecord_OfASessionWorkspace_IsClaimedAgainPlainly(t *testing.T) {
-	w, name := newWorld(t, 10), ClaimName("my-agent", "s", "notes/default")
+	w, name := newWorld(t, 10), sandboxclaim.Name("my-agent", "s", "notes/default")
 	w.hold("s", "notes/default")
 	w.ends(w.get(name))
 	swept := w.record(name)

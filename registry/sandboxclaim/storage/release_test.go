@@ -72,7 +72,7 @@ func TestRelease(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, 10)
 			w.hold("s", "shell/default")
-			claim := ClaimName("my-agent", "s", "shell/default")
+			claim := sandboxclaim.Name("my-agent", "s", "shell/default")
 			tt.before(w, claim)
 			releasesOnce(w, claim, tt.gone, tt.releaseAt)
 		})
@@ -124,9 +124,9 @@ func TestReleaseTakesTheRuntimesGrace(t *testing.T) {
 	w.runtimes["my-agent"].Spec.Sandbox.ReleaseGrace = &metav1.Duration{Duration: time.Second}
 	w.runtimes["my-agent"].Spec.Sandbox.MountReleaseGrace = &metav1.Duration{Duration: time.Hour}
 	w.hold("s", "shell/a")
-	plain := ClaimName("my-agent", "s", "shell/a")
+	plain := sandboxclaim.Name("my-agent", "s", "shell/a")
 	mounting := w.get(plain)
-	mounting.ObjectMeta = metav1.ObjectMeta{Namespace: namespace, Name: ClaimName("my-agent", "s", "shell/b")}
+	mounting.ObjectMeta = metav1.ObjectMeta{Namespace: namespace, Name: sandboxclaim.Name("my-agent", "s", "shell/b")}
 	mounting.Spec.Handle, mounting.Spec.Mounts = "shell/b", []sandbox.SandboxMount{{Role: sandbox.MountRoleSession}}
 	_, err := w.writes.Create(w.agent(), mounting, sandboxclaim.Origin{}, func(*sandbox.SandboxClaim) txn.Join { return txn.Join{} }, &metav1.CreateOptions{})
 	require.NoError(t, err)
@@ -151,7 +151,7 @@ func TestReleaseIsOfTheSessionsClaimsAlone(t *testing.T) {
 	require.NoError(t, err, "nothing to release is success")
 	assert.Empty(t, got.Claims)
 
-	other := w.get(ClaimName("my-agent", "other", "shell/a"))
+	other := w.get(sandboxclaim.Name("my-agent", "other", "shell/a"))
 	_, err = w.release(w.agent(), other.Name, sandbox.SandboxReleaseSpec{UID: "another"})
 	requireStatus(t, err, http.StatusConflict, metav1.StatusReasonConflict)
 	for _, spec := range []sandbox.SandboxReleaseSpec{{}, {Cancel: true}} {
@@ -219,7 +219,7 @@ func TestReleaseDecidesAgainWhenTheClaimChanged(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, 10)
 			w.hold("s", "shell/default")
-			claim := ClaimName("my-agent", "s", "shell/default")
+			claim := sandboxclaim.Name("my-agent", "s", "shell/default")
 			tt.first(w, claim)
 			read := w.get(claim)
 			tt.then(w, claim)
@@ -256,8 +256,8 @@ func TestReleaseWithdrawn(t *testing.T) {
 	w.registry.Spec.Sandboxes[0].MaxInstances = ptrTo[int32](4)
 	w.runtimes["my-agent"].Spec.Sandbox.MaxPerSession = ptrTo[int32](4)
 	w.hold("s", "shell/scheduled", "shell/used", "shell/failed", "shell/waiting")
-	waiting := ClaimName("my-agent", "s", "shell/waiting")
-	scheduled, used, failed := ClaimName("my-agent", "s", "shell/scheduled"), ClaimName("my-agent", "s", "shell/used"), ClaimName("my-agent", "s", "shell/failed")
+	waiting := sandboxclaim.Name("my-agent", "s", "shell/waiting")
+	scheduled, used, failed := sandboxclaim.Name("my-agent", "s", "shell/scheduled"), sandboxclaim.Name("my-agent", "s", "shell/used"), sandboxclaim.Name("my-agent", "s", "shell/failed")
 	w.becomes(scheduled, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
 	w.becomes(used, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
 	w.becomes(failed, sandbox.PhaseFailed, v1alpha1.ReasonClassNotFound, "")
@@ -301,7 +301,7 @@ func TestReleaseWithdrawn(t *testing.T) {
 func TestReleaseWithdrawnMeanwhile(t *testing.T) {
 	w := newWorld(t, 10)
 	w.hold("s", "shell/default")
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	w.becomes(name, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
 	read := w.set(name, func(s *sandbox.SandboxClaimStatus) { s.ReleaseAt = at(w.clock.Now().Add(time.Minute)) })
 	used := w.set(name, func(s *sandbox.SandboxClaimStatus) { s.ReleaseAt = nil })
@@ -321,7 +321,7 @@ func TestReleaseOfARuntimeThatIsGone(t *testing.T) {
 	w := newWorld(t, 10)
 	w.runtimes["my-agent"].Spec.Sandbox.ReleaseGrace = &metav1.Duration{Duration: time.Hour}
 	w.hold("s", "shell/a", "shell/b")
-	a, b := ClaimName("my-agent", "s", "shell/a"), ClaimName("my-agent", "s", "shell/b")
+	a, b := sandboxclaim.Name("my-agent", "s", "shell/a"), sandboxclaim.Name("my-agent", "s", "shell/b")
 	w.becomes(a, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
 	delete(w.runtimes, "my-agent")
 

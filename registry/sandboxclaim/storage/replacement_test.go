@@ -23,7 +23,7 @@ import (
 
 func TestAcquireReplacesAFailureOnce(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	first, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))
 	require.NoError(t, err)
 	w.becomes(name, sandbox.PhaseFailed, v1alpha1.ReasonClassNotFound, "there is no ClusterSandboxClass shell")
@@ -49,7 +49,7 @@ func TestAcquireReplacesAFailureOnce(t *testing.T) {
 
 func TestAcquireReplacesAFailureAfterBound(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	for range 3 {
 		_, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))
 		require.NoError(t, err, "a replacement that was Bound is no second failure")
@@ -60,7 +60,7 @@ func TestAcquireReplacesAFailureAfterBound(t *testing.T) {
 
 func TestAcquireWaiterSeesAFailure(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	out := w.waiting(w.agent(), acquireOf("s", "shell/default", 25))
 	uid := w.get(name).UID
 	w.becomes(name, sandbox.PhaseFailed, v1alpha1.ReasonSandboxRejected, "no")
@@ -72,7 +72,7 @@ func TestAcquireWaiterSeesAFailure(t *testing.T) {
 
 func TestAcquireCreatesAVanishedClaimAgainOnce(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	out := w.waiting(w.agent(), acquireOf("s", "shell/default", 25))
 	first := w.get(name)
 	require.NoError(t, w.deleteClaim(first))
@@ -84,7 +84,7 @@ func TestAcquireCreatesAVanishedClaimAgainOnce(t *testing.T) {
 
 func TestAcquireWaitsOutATerminatingPredecessor(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	_, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))
 	require.NoError(t, err)
 	first := w.get(name)
@@ -110,7 +110,7 @@ func TestAcquireWaitsOutATerminatingPredecessor(t *testing.T) {
 
 func TestAcquireVanishedUnderMustExist(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	w.hold("s", "shell/default")
 	body := acquireOf("s", "shell/default", 25)
 	body.Spec.MustExist = true
@@ -122,7 +122,7 @@ func TestAcquireVanishedUnderMustExist(t *testing.T) {
 
 func TestAcquireReplacesAFailureUnderMustExist(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	w.hold("s", "shell/default")
 	failed := w.becomes(name, sandbox.PhaseFailed, v1alpha1.ReasonSandboxRejected, "no")
 	body := acquireOf("s", "shell/default", 0)
@@ -134,7 +134,7 @@ func TestAcquireReplacesAFailureUnderMustExist(t *testing.T) {
 
 func TestAcquireReplacementThatVanishesIsCreatedAgainOnce(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	w.hold("s", "shell/default")
 	met := w.becomes(name, sandbox.PhaseFailed, v1alpha1.ReasonSandboxRejected, "no")
 	out := w.waiting(w.agent(), acquireOf("s", "shell/default", 25))
@@ -149,7 +149,7 @@ func TestAcquireReplacementThatVanishesIsCreatedAgainOnce(t *testing.T) {
 
 func TestAcquireFailedClaimByHand(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	hand, err := w.byHand(claimOf(name))
 	require.NoError(t, err)
 	out := w.waiting(w.agent(), acquireOf("s", "shell/default", 25))
@@ -173,7 +173,7 @@ func claimOf(name string) *sandbox.SandboxClaim {
 
 func TestAcquireAfterARelease_CreatesItAgain(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	w.hold("s", "shell/default")
 	first := w.get(name)
 	released, err := w.release(w.agent(), anyClaim, ofSession("s"))
@@ -190,7 +190,7 @@ func TestAcquireAfterARelease_CreatesItAgain(t *testing.T) {
 
 func TestAcquireReplacement_TakesTheSandboxsCurrentClass(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	w.hold("s", "shell/default")
 	failed := w.becomes(name, sandbox.PhaseFailed, v1alpha1.ReasonClassNotFound, "there is no ClusterSandboxClass shell")
 	w.registry.Spec.Sandboxes[0].ClassRef.Name = "shell-2"
@@ -205,7 +205,7 @@ func TestAcquireReplacement_TakesTheSandboxsCurrentClass(t *testing.T) {
 
 func TestAcquireReplacement_IsOnBehalfOfTheSame(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	body := acquireOf("s", "shell/default", 0)
 	body.Spec.RequestedBy = &sandbox.RequestedBy{Subject: "pseudonym"}
 	_, err := w.acquire(w.agent(), anyClaim, body)
@@ -231,7 +231,7 @@ func TestAcquireOfAClaimThatEndsUnderIt(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, 10)
-			name := ClaimName("my-agent", "s", "shell/default")
+			name := sandboxclaim.Name("my-agent", "s", "shell/default")
 			w.hold("s", "shell/default")
 			bound := w.becomes(name, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
 			w.set(name, func(s *sandbox.SandboxClaimStatus) { s.LastUsedAt = at(w.clock.Now().Add(-time.Hour)) })
@@ -254,7 +254,7 @@ func TestAcquireOfAClaimThatEndsUnderIt(t *testing.T) {
 
 func TestAcquireOfAClaimByHand_WithAnotherClass_IsRefused(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	claim := claimOf(name)
 	claim.Spec.ClassRef = sandbox.ClassReference{Name: "mine", Kind: sandbox.SandboxClassKind}
 	_, err := w.byHand(claim)

@@ -15,6 +15,7 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 )
 
 func TestAcquire_ResumeSession_CancelsTheReleasesOfAnEndedConversation(t *testing.T) {
@@ -34,7 +35,7 @@ func TestAcquire_ResumeSession_CancelsTheReleasesOfAnEndedConversation(t *testin
 			w.registry.Spec.Sandboxes[0].MaxInstances = ptr.To[int32](3)
 			for _, handle := range handles {
 				w.hold("s", handle)
-				w.becomes(ClaimName("my-agent", "s", handle), sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
+				w.becomes(sandboxclaim.Name("my-agent", "s", handle), sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
 			}
 			end, next := ofSession("s"), acquireOf("s", tt.acquired, 0)
 			end.Handle, next.Spec.ResumeSession = tt.released, tt.resume
@@ -43,7 +44,7 @@ func TestAcquire_ResumeSession_CancelsTheReleasesOfAnEndedConversation(t *testin
 			_, err = w.acquire(w.agent(), anyClaim, next)
 			require.NoError(t, err)
 			for _, handle := range handles {
-				assert.Equal(t, slices.Contains(tt.stillReleased, handle), w.get(ClaimName("my-agent", "s", handle)).Status.ReleaseAt != nil, handle)
+				assert.Equal(t, slices.Contains(tt.stillReleased, handle), w.get(sandboxclaim.Name("my-agent", "s", handle)).Status.ReleaseAt != nil, handle)
 			}
 		})
 	}
@@ -66,7 +67,7 @@ func TestHandles_OfTheOnlySandbox_AndOfARelease(t *testing.T) {
 	w.registry.Spec.Sandboxes = w.registry.Spec.Sandboxes[:1]
 	got, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "-/a", 0))
 	require.NoError(t, err)
-	assert.Equal(t, ClaimName("my-agent", "s", "shell/a"), got.ClaimName)
+	assert.Equal(t, sandboxclaim.Name("my-agent", "s", "shell/a"), got.ClaimName)
 
 	_, err = w.acquire(w.agent(), anyClaim, acquireOf("s", "-/a/b", 0))
 	assert.ErrorContains(t, err, "the instance must be a DNS label")

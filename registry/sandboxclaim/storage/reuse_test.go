@@ -14,11 +14,12 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 )
 
 func boundClaim(w *world, handle string) (name string) {
 	w.hold("s", handle)
-	return w.becomes(ClaimName("my-agent", "s", handle), sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "").Name
+	return w.becomes(sandboxclaim.Name("my-agent", "s", handle), sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "").Name
 }
 
 func reportUse(w *world, usedAt time.Time) (*sandbox.SandboxAcquireStatus, error) {
@@ -59,7 +60,7 @@ func TestAcquire_AfterAWait_MayBeReusedForTheFullTime_IfTheCallerIsStillAllowed(
 			w.reconfigure()
 			out := w.waiting(access.ByGateway(w.agent()), acquireOf("s", "shell/a", 25))
 			w.clock.Step(10900 * time.Millisecond)
-			w.becomes(ClaimName("my-agent", "s", "shell/a"), sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
+			w.becomes(sandboxclaim.Name("my-agent", "s", "shell/a"), sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
 			answer, err := w.result(out)
 			require.NoError(t, err)
 			assert.Equal(t, tt.seconds, answer.ReusableForSeconds)

@@ -19,14 +19,14 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
-	"github.com/altairalabs/omnia-sandboxes/registry/records"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxsnapshot"
 )
 
 const maxSnapshots = 3
 
-func (w *world) newSnapshots() *records.Snapshots {
-	snapshots, err := records.NewSnapshots(w.etcd.Scheme, w.etcd, w.clock, maxSnapshots)
+func (w *world) newSnapshots() *sandboxsnapshot.Snapshots {
+	snapshots, err := sandboxsnapshot.New(w.etcd.Scheme, w.etcd, w.clock, maxSnapshots)
 	require.NoError(w.t, err)
 	w.t.Cleanup(snapshots.Destroy)
 	require.Eventually(w.t, func() bool { return snapshots.ReadinessCheck() == nil }, patience, time.Millisecond)

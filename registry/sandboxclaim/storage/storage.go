@@ -1,6 +1,5 @@
 // Package storage assembles the registry of SandboxClaims for the server, with the subresources of snapshots and
-// builds, which work on claims. The code of each kind is in a package below registry/internal. The tests here call
-// the assembled subresources on a real etcd.
+// builds, which work on claims. The tests here call the assembled subresources on a real etcd.
 package storage
 
 import (
@@ -27,7 +26,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
-	"github.com/altairalabs/omnia-sandboxes/registry/records"
+	"github.com/altairalabs/omnia-sandboxes/registry/projectversion"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxbuild"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim/internal/acquire"
@@ -39,23 +38,23 @@ type Config struct {
 	Scheme         *runtime.Scheme
 	RESTOptions    generic.RESTOptionsGetter
 	Clock          clock.Clock
-	Neighbours     Neighbours
+	Neighbours     callers.Neighbours
 	Authorizer     authorizer.Authorizer // says whether a caller may act for a runtime whose ServiceAccount it is not
-	Classes        ClassFinder
+	Classes        sandboxclaim.ClassFinder
 	Namespaces     corev1listers.NamespaceLister
 	VolumeClaims   acquire.VolumeClaimFinder
-	Connections    ConnectionFinder
-	Sessions       SessionFinder
+	Connections    sandboxclaim.ConnectionFinder
+	Sessions       acquire.SessionFinder
 	EnrolmentClass string // the ClusterSandboxClass of an enrolment that names none
 	Keys           func() keys.Ring
-	Free           FreeSandboxes
-	Pools          PoolFinder
-	Pods           PodFinder
-	Sandboxes      SandboxFinder // may read from a cache, unlike Workspaces.Sandboxes
-	Workspaces     Workspaces
-	Snapshots      *records.Snapshots
-	Builds         *records.Builds
-	Uploads        Uploads
+	Free           acquire.FreeSandboxes
+	Pools          acquire.PoolFinder
+	Pods           sandboxclaim.PodFinder
+	Sandboxes      sandboxclaim.SandboxFinder // may read from a cache, unlike Workspaces.Sandboxes
+	Workspaces     sandboxclaim.Workspaces
+	Snapshots      *sandboxsnapshot.Snapshots
+	Builds         *sandboxbuild.Builds
+	Uploads        sandboxbuild.Uploads
 	MaxKeep        time.Duration // how far ahead keepUntil may be
 	PreviewDomain  preview.Domain
 	// SendVariables gives the tool server at an address the variables of its claim.
@@ -73,27 +72,27 @@ type Config struct {
 
 // Storage serves SandboxClaim and its subresources.
 type Storage struct {
-	Claims  *REST
+	Claims  *sandboxclaim.REST
 	Status  *restutil.StatusREST
-	Acquire *AcquireREST
-	Enrol   *EnrolREST
-	Touch   *TouchREST
-	Release *ReleaseREST
-	Sync    *records.PromoteREST
-	Propose *records.PromoteREST
-	Outcome *records.OutcomeREST
-	Proxy   *ProxyREST
-	Search  *SearchREST
-	Preview *PreviewREST
-	Hosts   *HostsREST
-	Waiters *Waiters // must run while the server serves
+	Acquire *acquire.REST
+	Enrol   *sandboxclaim.EnrolREST
+	Touch   *sandboxclaim.TouchREST
+	Release *sandboxclaim.ReleaseREST
+	Sync    *projectversion.PromoteREST
+	Propose *projectversion.PromoteREST
+	Outcome *projectversion.OutcomeREST
+	Proxy   *sandboxclaim.ProxyREST
+	Search  *sandboxclaim.SearchREST
+	Preview *sandboxclaim.PreviewREST
+	Hosts   *sandboxclaim.HostsREST
+	Waiters *sandboxclaim.Waiters // must run while the server serves
 
-	TakeSnapshot    *SnapshotTakeREST
-	SearchSnapshots *SnapshotSearchREST
-	RemoveSnapshot  *SnapshotRemoveREST
-	StartBuild      *BuildStartREST
-	BuildProgress   *BuildProgressREST
-	Upload          *UploadREST
+	TakeSnapshot    *sandboxsnapshot.TakeREST
+	SearchSnapshots *sandboxsnapshot.SearchREST
+	RemoveSnapshot  *sandboxsnapshot.RemoveREST
+	StartBuild      *sandboxbuild.StartREST
+	BuildProgress   *sandboxbuild.ProgressREST
+	Upload          *sandboxbuild.UploadREST
 
 	writes      *sandboxclaim.Store
 	etcd        *txn.Client
@@ -127,7 +126,7 @@ func withSubresources(store *sandboxclaim.Store, cfg Config) *Storage {
 	touch := sandboxclaim.NewTouchREST(shared)
 	sync, propose := sandboxclaim.NewSyncREST(shared)
 	return &Storage{
-		Claims: &REST{Store: store.Main},
+		Claims: &sandboxclaim.REST{Store: store.Main},
 		Status: &restutil.StatusREST{Store: store.Status},
 		Acquire: acquire.NewREST(shared, acquire.Config{
 			Namespaces: cfg.Namespaces, Sessions: cfg.Sessions, Free: cfg.Free, Pools: cfg.Pools,
@@ -143,7 +142,7 @@ func withSubresources(store *sandboxclaim.Store, cfg Config) *Storage {
 		Search:  sandboxclaim.NewSearchREST(shared),
 		Preview: sandboxclaim.NewPreviewREST(touch),
 		Hosts:   sandboxclaim.NewHostsREST(shared),
-		Waiters: &Waiters{store.Waiters},
+		Waiters: store.Waiters,
 
 		TakeSnapshot:    sandboxsnapshot.NewTakeREST(shared, cfg.Snapshots),
 		SearchSnapshots: sandboxsnapshot.NewSearchREST(shared, cfg.Snapshots),

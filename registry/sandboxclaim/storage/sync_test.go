@@ -10,9 +10,10 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 )
 
-var projectClaim = ClaimName("my-agent", "s", "project/default")
+var projectClaim = sandboxclaim.Name("my-agent", "s", "project/default")
 
 // runs binds a claim to a Sandbox named box, as the controllers do.
 func (w *world) runs(name string, changes ...func(*sandbox.SandboxSpec)) string {

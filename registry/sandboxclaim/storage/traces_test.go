@@ -15,6 +15,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/spans"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 )
 
 // traced is the context of an agent's call within the span of a request, which is recorded if this sampler says so.
@@ -33,7 +34,7 @@ func named(ended tracetest.SpanStubs, name string) tracetest.SpanStubs {
 func TestAcquire_OfANewClaimInATrace_HasASpanOfEachStepUntilBound(t *testing.T) {
 	w := newWorld(t, 10)
 	ctx, request, exporter := traced(w, sdktrace.AlwaysSample())
-	name := ClaimName("my-agent", "session", "shell/a")
+	name := sandboxclaim.Name("my-agent", "session", "shell/a")
 	out := w.waiting(ctx, acquireOf("session", "shell/a", 25))
 	told := w.get(name).Annotations[v1alpha1.AnnotationTraceparent]
 	w.becomes(name, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
@@ -67,7 +68,7 @@ func TestAcquire_ThatIsNotTraced_TellsTheClaimOfNoTrace(t *testing.T) {
 	for session, ctx := range map[string]context.Context{"off": w.agent(), "unsampled": ctx} {
 		_, err := w.acquire(ctx, v1alpha1.AnyClaim, acquireOf(session, "shell/a", 0))
 		require.NoError(t, err)
-		assert.Empty(t, w.get(ClaimName("my-agent", session, "shell/a")).Annotations)
+		assert.Empty(t, w.get(sandboxclaim.Name("my-agent", session, "shell/a")).Annotations)
 	}
 	request.End()
 	assert.Empty(t, exporter.GetSpans())
@@ -79,7 +80,7 @@ func TestAcquire_OfAClaimThatIsThere_LeavesItToTheTraceThatCreatedIt(t *testing.
 	_, err := w.acquire(first, v1alpha1.AnyClaim, acquireOf("session", "shell/a", 0))
 	require.NoError(t, err)
 	firstRequest.End()
-	name := ClaimName("my-agent", "session", "shell/a")
+	name := sandboxclaim.Name("my-agent", "session", "shell/a")
 	told := w.get(name).Annotations
 	require.NotEmpty(t, told)
 	// An acquire believes a cache that lacks the claim, and tries to create it.

@@ -27,7 +27,7 @@ func (w *world) waitingMore(body *sandbox.SandboxAcquire) <-chan outcome {
 	w.t.Helper()
 	w.clock.Step(time.Millisecond) // so that the leases differ
 	out := w.waiting(w.agent(), body)
-	name := ClaimName(body.Spec.AgentRuntime, body.Spec.SessionID, body.Spec.Handle)
+	name := sandboxclaim.Name(body.Spec.AgentRuntime, body.Spec.SessionID, body.Spec.Handle)
 	require.Eventually(w.t, func() bool { return w.get(name).Status.Wait.RenewTime.Time.Equal(w.clock.Now()) }, patience, time.Millisecond)
 	return out
 }
@@ -35,7 +35,7 @@ func (w *world) waitingMore(body *sandbox.SandboxAcquire) <-chan outcome {
 func TestAcquireResumedByAnotherReplica(t *testing.T) {
 	w := newWorld(t, 10)
 	other := w.replica()
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 
 	out := w.waiting(w.agent(), acquireOf("s", "shell/default", 25))
 	w.becomes(name, sandbox.PhaseQueued, v1alpha1.ReasonCeilingReached, "all in use")
@@ -64,7 +64,7 @@ func TestAcquireResumedByAnotherReplica(t *testing.T) {
 
 func TestAcquireNobodyComesBack_TheLeaseRunsOut(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	out := w.waiting(w.agent(), acquireOf("s", "shell/default", 25))
 	seen := w.clock.Now()
 	w.becomes(name, sandbox.PhaseQueued, v1alpha1.ReasonCeilingReached, "all in use")
@@ -96,7 +96,7 @@ func TestAcquireWithdrawsForWhoeverHangsUp(t *testing.T) {
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, 10)
-			claim := ClaimName("my-agent", "s", "shell/default")
+			claim := sandboxclaim.Name("my-agent", "s", "shell/default")
 			ctx, hangUp := context.WithCancel(w.agent())
 			out := w.waiting(ctx, acquireOf("s", "shell/default", 25))
 			tt.before(w, claim)
@@ -117,7 +117,7 @@ func TestAcquireWithdrawsForWhoeverHangsUp(t *testing.T) {
 func TestAcquireWithdrawsNothingThatWasAdmittedMeanwhile(t *testing.T) {
 	w := newWorld(t, 10)
 	controller := w.replica()
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	ctx, hangUp := context.WithCancel(w.agent())
 	out := w.waiting(ctx, acquireOf("s", "shell/default", 25))
 	queued := w.becomes(name, sandbox.PhaseQueued, v1alpha1.ReasonCeilingReached, "all in use")
@@ -143,7 +143,7 @@ func TestAcquireOfAReleasedClaimIsAUse(t *testing.T) {
 		for _, wait := range []int32{0, 25} {
 			t.Run(fmt.Sprintf("%s, waiting %d seconds", name, wait), func(t *testing.T) {
 				w := newWorld(t, 10)
-				claim := ClaimName("my-agent", "s", "shell/default")
+				claim := sandboxclaim.Name("my-agent", "s", "shell/default")
 				w.hold("s", "shell/default")
 				w.becomes(claim, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
 				w.becomes(claim, tt.phase, tt.reason, "")
@@ -190,7 +190,7 @@ func writesSince(w *world, claim *sandbox.SandboxClaim) watch.Interface {
 // A release that comes while a call waits is not cancelled, because the conversation ended after the call began.
 func TestAcquireReleasedUnderAWait(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	w.hold("s", "shell/default")
 	w.becomes(name, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
 	w.becomes(name, sandbox.PhasePending, v1alpha1.ReasonPodNotReady, "")
@@ -210,7 +210,7 @@ func TestAcquireReleasedUnderAWait(t *testing.T) {
 
 func TestAcquireRecordsNothingOnAClaimThatEndedMeanwhile(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	w.hold("s", "shell/default")
 	w.clock.Step(2 * time.Minute) // its lease has run out
 	var failed, readAgain *sandbox.SandboxClaim
@@ -230,7 +230,7 @@ func TestAcquireRecordsNothingOnAClaimThatEndedMeanwhile(t *testing.T) {
 
 func TestAcquireAfterAWithdrawal_JoinsTheBackOfTheQueue(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	ctx, hangUp := context.WithCancel(w.agent())
 	out := w.waiting(ctx, acquireOf("s", "shell/default", 25))
 	w.becomes(name, sandbox.PhaseQueued, v1alpha1.ReasonCeilingReached, "all in use")
@@ -244,14 +244,14 @@ func TestAcquireAfterAWithdrawal_JoinsTheBackOfTheQueue(t *testing.T) {
 
 	w.clock.Step(time.Second)
 	w.hold("s", "shell/default")
-	other := w.get(ClaimName("my-agent", "other", "shell/default"))
+	other := w.get(sandboxclaim.Name("my-agent", "other", "shell/default"))
 	assert.True(t, w.get(name).Status.QueuedAt.After(other.Status.QueuedAt.Time), "behind whoever came meanwhile")
 }
 
 // A caller who may not wait, because too many wait already, calls again and again, and so keeps the claim queued.
 func TestAcquireAtMaxWaitersThatAsksAgainIsBelievedToWait(t *testing.T) {
 	w := newWorld(t, 0)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	writes := 0
 	var seen time.Time
 	lease := (*sandbox.WaitLease)(nil)
@@ -272,7 +272,7 @@ func TestAcquireAtMaxWaitersThatAsksAgainIsBelievedToWait(t *testing.T) {
 // If the conversation ends while an acquire waits, the release is not cancelled when the claim becomes Bound.
 func TestAcquireThatWaitedLeavesALaterRelease(t *testing.T) {
 	w := newWorld(t, 10)
-	name := ClaimName("my-agent", "s", "shell/default")
+	name := sandboxclaim.Name("my-agent", "s", "shell/default")
 	out := w.waiting(w.agent(), acquireOf("s", "shell/default", 25))
 	w.set(name, func(s *sandbox.SandboxClaimStatus) { s.ReleaseAt = at(w.clock.Now().Add(time.Minute)) })
 	w.becomes(name, sandbox.PhaseBound, v1alpha1.ReasonSandboxReady, "")
@@ -285,7 +285,7 @@ func TestAcquireThatWaitedLeavesALaterRelease(t *testing.T) {
 func TestAcquireRefusedByTheHost_AnswersAtOnceWithItsWords(t *testing.T) {
 	w := newWorld(t, 10)
 	out := w.waiting(w.agent(), acquireOf("s", "shell/default", 25))
-	w.becomes(ClaimName("my-agent", "s", "shell/default"), sandbox.PhasePending, v1alpha1.ReasonPodRefused, "exceeded quota: small")
+	w.becomes(sandboxclaim.Name("my-agent", "s", "shell/default"), sandbox.PhasePending, v1alpha1.ReasonPodRefused, "exceeded quota: small")
 	got, err := w.result(out)
 	require.NoError(t, err)
 	assert.Equal(t, sandbox.PhasePending, got.Phase)
@@ -299,7 +299,7 @@ func TestAcquireRuntimeDeletedMeanwhile_IsNamed(t *testing.T) {
 	w.mu.Lock()
 	delete(w.runtimes, "my-agent")
 	w.mu.Unlock()
-	require.NoError(t, w.deleteClaim(w.get(ClaimName("my-agent", "s", "shell/default"))))
+	require.NoError(t, w.deleteClaim(w.get(sandboxclaim.Name("my-agent", "s", "shell/default"))))
 	_, err := w.result(out)
 	require.True(t, apierrors.IsNotFound(err), "%v", err)
 	assert.ErrorContains(t, err, `agentruntimes.omnia.altairalabs.ai "my-agent" not found`)

@@ -17,6 +17,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 	"github.com/altairalabs/omnia-sandboxes/test/measure"
 	"github.com/altairalabs/omnia-sandboxes/test/meter"
@@ -91,7 +92,7 @@ func (f *field) startGateway(ctx context.Context) (_ largeRun, stop func(), _ er
 	if err != nil {
 		return largeRun{}, nil, err
 	}
-	g := gateway.New(gateway.Config{API: api.SandboxV1alpha1(), Wait: gateway.DefaultWait, Clock: clock.RealClock{}})
+	g := gateway.New(core.Config{API: api.SandboxV1alpha1(), Wait: gateway.DefaultWait, Clock: clock.RealClock{}})
 	onlyKeys := func(context.Context, string) (string, error) { return "", errors.New("send a key") }
 	front := httptest.NewServer(g.Handler(onlyKeys, gateway.DefaultMaxCalls))
 	stop = func() {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
@@ -33,8 +34,8 @@ func Gateway(t testing.TB, c *framework.Cluster, clock clock.WithDelayedExecutio
 	mcp.AddTool(tools, &mcp.Tool{Name: "run_command"}, run)
 	sandbox := httptest.NewServer(mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return tools },
 		&mcp.StreamableHTTPOptions{Stateless: true, DisableLocalhostProtection: true}))
-	g := gateway.New(gateway.Config{
-		API: versioned.NewForConfigOrDie(config).SandboxV1alpha1(), Reach: gateway.Directly(dials{sandbox}), Wait: gateway.DefaultWait, Clock: clock,
+	g := gateway.New(core.Config{
+		API: versioned.NewForConfigOrDie(config).SandboxV1alpha1(), Reach: core.Directly(dials{sandbox}), Wait: gateway.DefaultWait, Clock: clock,
 	})
 	front := httptest.NewServer(g.Handler(func(context.Context, string) (string, error) { return "", nil }, gateway.DefaultMaxCalls))
 	stop = sync.OnceFunc(func() {

@@ -37,7 +37,7 @@ func (r *resumable) message(ctx context.Context) (*message, error) {
 			return m, err
 		}
 		if failed := r.resume(ctx); failed != nil {
-			// The cause is not wrapped: it may be a NotSentError, but the call has begun.
+			// The cause is not wrapped: it may be a core.NotSentError, but the call has begun.
 			return nil, fmt.Errorf("%w, and the stream cannot be resumed: %s", err, failed.Error())
 		}
 	}

@@ -84,9 +84,6 @@ type Call struct {
 	Room     Room
 }
 
-// NotSentError says that the server cannot have begun the call.
-type NotSentError = core.NotSentError
-
 func newSession(ctx context.Context, endpoint Endpoint) *Session {
 	s := &Session{endpoint: endpoint, pace: newPace(), marked: lru.New(rememberedTools)}
 	s.ctx, s.end = context.WithCancelCause(context.WithoutCancel(ctx))
@@ -327,7 +324,7 @@ func (s *Session) post(ctx context.Context, m *message) (*http.Response, error) 
 	answer, err := s.roundTrip(ctx, http.MethodPost, header, bytes.NewReader(body))
 	if err == nil && answer.StatusCode == http.StatusNotFound && s.id != "" { // The server was started again, or has let the session expire.
 		s.end(nil)
-		return nil, NotSentError{Err: errors.Join(statusOf(answer), answer.Body.Close())}
+		return nil, core.NotSentError{Err: errors.Join(statusOf(answer), answer.Body.Close())}
 	}
 	if err == nil && answer.StatusCode == http.StatusBadRequest && s.id != "" { // Many servers say it so, but this may mean more.
 		s.end(nil)
@@ -355,7 +352,7 @@ func (s *Session) roundTrip(ctx context.Context, method string, header http.Head
 	}
 	answer, err := s.endpoint.Transport.RoundTrip(request)
 	if err != nil && !connected.Load() {
-		return nil, NotSentError{Err: err}
+		return nil, core.NotSentError{Err: err}
 	}
 	return answer, err
 }

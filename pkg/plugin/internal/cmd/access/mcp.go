@@ -14,6 +14,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/acquire"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cli"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
@@ -24,7 +25,7 @@ type mcpOptions struct {
 	genericiooptions.IOStreams
 	cluster *cluster.Client
 
-	route         gateway.Route
+	route         core.Route
 	listen, mount string
 	attached      bool
 }
@@ -60,11 +61,11 @@ func NewMCPCommand(f *cli.Factory) *cobra.Command {
 }
 
 func (o *mcpOptions) run(cmd *cobra.Command, args []string) error {
-	reach, err := gateway.ByProxy(o.cluster.Config)
+	reach, err := core.ByProxy(o.cluster.Config)
 	if err != nil {
 		return err
 	}
-	config := gateway.Config{API: o.cluster.Actions, Reach: reach, Wait: gateway.DefaultWait, Clock: clock.RealClock{}}
+	config := core.Config{API: o.cluster.Actions, Reach: reach, Wait: gateway.DefaultWait, Clock: clock.RealClock{}}
 	args = append(args, "", "")
 	o.route.Runtime, o.route.Sandbox = cmp.Or(args[0], o.route.Runtime), args[1]
 	o.route.MountRole, o.route.MountID, _ = strings.Cut(o.mount, "=")
@@ -73,7 +74,7 @@ func (o *mcpOptions) run(cmd *cobra.Command, args []string) error {
 		return errors.New("--attached needs --listen: add --listen 127.0.0.1:0")
 	case o.listen == "":
 		return o.serveStdio(cmd.Context(), config, o.route)
-	case o.route != gateway.Route{Runtime: o.route.Runtime}:
+	case o.route != core.Route{Runtime: o.route.Runtime}:
 		return errors.New("with --listen, each request's URL selects its sandbox: give only the runtime, " +
 			"which E2B's SDKs need")
 	case o.attached:
@@ -84,7 +85,7 @@ func (o *mcpOptions) run(cmd *cobra.Command, args []string) error {
 }
 
 // serveStdio serves one session, and releases it at the end of the input.
-func (o *mcpOptions) serveStdio(ctx context.Context, config gateway.Config, route gateway.Route) (err error) {
+func (o *mcpOptions) serveStdio(ctx context.Context, config core.Config, route core.Route) (err error) {
 	g := gateway.New(config)
 	defer g.Close()
 	if route.Runtime, err = lookup.Runtime(ctx, o.cluster, route.Runtime); err != nil {

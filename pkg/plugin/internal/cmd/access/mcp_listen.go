@@ -19,12 +19,13 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/preview"
 	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/lookup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/terminal"
 )
 
 // servePerson runs a gateway, and prints the variables with which the packages and E2B's SDKs find it.
-func (o *mcpOptions) servePerson(ctx context.Context, config gateway.Config) error {
+func (o *mcpOptions) servePerson(ctx context.Context, config core.Config) error {
 	listener, err := o.listenForGateway()
 	if err != nil {
 		return err
@@ -46,7 +47,7 @@ func (o *mcpOptions) servePerson(ctx context.Context, config gateway.Config) err
 
 // serveProgram runs a gateway for the program that started the plugin. It ends with the standard input, which the
 // kernel closes however that program ends.
-func (o *mcpOptions) serveProgram(ctx context.Context, config gateway.Config) error {
+func (o *mcpOptions) serveProgram(ctx context.Context, config core.Config) error {
 	listener, err := o.listenForGateway()
 	if err != nil {
 		return err
@@ -86,7 +87,7 @@ func (o *mcpOptions) listenForGateway() (net.Listener, error) {
 }
 
 // serveGateway serves whoever has one of the credentials, with the person's rights. The credentials end with it.
-func serveGateway(ctx context.Context, config gateway.Config, listener net.Listener, credentials ...string) error {
+func serveGateway(ctx context.Context, config core.Config, listener net.Listener, credentials ...string) error {
 	config.OwnSeal = &keys.Seal{}
 	_, _ = rand.Read(config.OwnSeal[:]) // it never fails
 	// Browsers resolve the names below localhost themselves.
@@ -101,7 +102,7 @@ func serveGateway(ctx context.Context, config gateway.Config, listener net.Liste
 	return headerlimit.Serve(web, listener)
 }
 
-func acceptOnly(credentials []string) gateway.Authenticate {
+func acceptOnly(credentials []string) core.Authenticate {
 	return func(_ context.Context, given string) (string, error) {
 		for _, credential := range credentials {
 			if subtle.ConstantTimeCompare([]byte(given), []byte(credential)) == 1 {

@@ -17,7 +17,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
-	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cli"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/kubectl"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/lookup"
@@ -123,7 +123,7 @@ func (o *portForwardOptions) reachTunnel(ctx context.Context, claim *v1alpha1.Sa
 		return nil, fmt.Errorf("the tunnel never opens the tool server's own port %d: leave it out, "+
 			"and use kubectl sandbox mcp for the tools", toolPort.Port)
 	}
-	reach, err := gateway.ByProxy(o.cluster.Config)
+	reach, err := core.ByProxy(o.cluster.Config)
 	if err != nil {
 		return nil, err
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
-	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/program"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/terminal"
@@ -19,7 +19,7 @@ import (
 
 // attach returns the program's exit code, or 1 if the program or a part of its output was lost.
 func (o *workOptions) attach(ctx context.Context, r *run, sandbox *sandboxclient.Sandbox) (int, error) {
-	reach, err := gateway.ByProxy(o.cluster.Config)
+	reach, err := core.ByProxy(o.cluster.Config)
 	if err != nil {
 		return 0, err
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/explain"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/httpx"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/preview"
-	"github.com/altairalabs/omnia-sandboxes/pkg/gateway"
+	"github.com/altairalabs/omnia-sandboxes/pkg/gateway/core"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/acquire"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cli"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
@@ -74,7 +74,7 @@ func (o *uiOptions) run(cmd *cobra.Command, _ []string) error {
 	var objectsErr, podsErr, reachErr error
 	config.Objects, objectsErr = client.NewWithWatch(o.cluster.Config, client.Options{Scheme: cluster.Scheme()})
 	config.Pods, podsErr = corev1client.NewForConfig(o.cluster.Config)
-	config.Reach, reachErr = gateway.ByProxy(o.cluster.Config)
+	config.Reach, reachErr = core.ByProxy(o.cluster.Config)
 	if err := errors.Join(objectsErr, podsErr, reachErr); err != nil {
 		return err
 	}

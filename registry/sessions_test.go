@@ -1,4 +1,4 @@
-package records
+package registry_test
 
 import (
 	"context"
@@ -13,13 +13,14 @@ import (
 	"k8s.io/apiserver/pkg/registry/rest"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/registry/connectionsession"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/recordstore"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/registrytest"
 )
 
 func TestSessions_OnlyTheServerWritesThem_UpToTheNamespacesLimit(t *testing.T) {
 	store := registrytest.NewStore(server)
-	sessions, err := NewSessions(store.Scheme, store)
+	sessions, err := connectionsession.New(store.Scheme, store)
 	require.NoError(t, err)
 	t.Cleanup(sessions.Destroy)
 	require.Eventually(t, func() bool { return sessions.ReadinessCheck() == nil }, time.Minute, time.Millisecond)

@@ -1,8 +1,7 @@
-package records
+package registry_test
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -19,29 +18,26 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
-	"github.com/altairalabs/omnia-sandboxes/internal/server/etcd"
-	"github.com/altairalabs/omnia-sandboxes/internal/server/etcd/etcdtest"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/recordstore"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/recordstore/recordtest"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/registrytest"
+	"github.com/altairalabs/omnia-sandboxes/registry/projectversion"
+	"github.com/altairalabs/omnia-sandboxes/registry/workspacedirectory"
 )
 
-var server *etcd.Server
-
-func TestMain(m *testing.M) { os.Exit(etcdtest.Main(m, &server)) }
-
 // newRecords returns two kinds of records on a real etcd.
-func newRecords(t *testing.T) (directories, versions *REST) {
+func newRecords(t *testing.T) (directories, versions *recordstore.REST) {
 	t.Helper()
 	store := registrytest.NewStore(server)
 	client, err := txn.Connect(t.Context(), store.Config)
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, client.Close()) })
-	d, err := NewDirectories(store.Scheme, store, client, 10)
+	d, err := workspacedirectory.New(store.Scheme, store, client, 10)
 	require.NoError(t, err)
-	v, err := NewVersions(store.Scheme, store, clock.RealClock{}, Surroundings{})
+	v, err := projectversion.New(store.Scheme, store, clock.RealClock{}, projectversion.Surroundings{})
 	require.NoError(t, err)
-	for _, kind := range []*REST{d.REST, v.REST} {
+	for _, kind := range []*recordstore.REST{d.REST, v.REST} {
 		t.Cleanup(kind.Destroy)
 		require.Eventually(t, func() bool { return kind.ReadinessCheck() == nil }, waittest.Patience, time.Millisecond)
 	}
@@ -53,7 +49,7 @@ func TestRecords_OthersThanTheServer_WriteOnlyMetadata(t *testing.T) {
 	type version = sandbox.ProjectVersion
 	ctx, meta := recordtest.Admin(t), metav1.ObjectMeta{Name: "a"}
 	directories, versions := newRecords(t)
-	for in, tt := range map[*REST]struct {
+	for in, tt := range map[*recordstore.REST]struct {
 		obj  runtime.Object
 		says string
 	}{
@@ -78,7 +74,7 @@ func TestRecords_OthersThanTheServer_WriteOnlyMetadata(t *testing.T) {
 }
 
 // rows gives the table of what a field selector selects, without the ages.
-func rows(t *testing.T, in *REST, selector string) (out []string) {
+func rows(t *testing.T, in *recordstore.REST, selector string) (out []string) {
 	t.Helper()
 	list, err := in.List(recordtest.Admin(t),
 		&internalversion.ListOptions{FieldSelector: fields.ParseSelectorOrDie(selector)})
