@@ -11,7 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/units"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/snapshotrules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxbuild"
@@ -76,7 +76,7 @@ func (o *SnapshotOptions) validate() []error {
 }
 
 func (o *SnapshotOptions) forControllers() setup.Snapshots {
-	limits := lifecycle.SnapshotLimits{
+	limits := snapshotrules.SnapshotLimits{
 		MaxBytes: o.MaxSize.Value(), NamespaceBytes: o.NamespaceSize.Value(), Timeout: o.Timeout, TTL: o.TTL,
 		BuildTimeout: o.BuildTimeout, NamespaceCount: o.NamespaceCount,
 	}

@@ -17,7 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/units"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/mounts"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/delegation"
@@ -130,10 +130,10 @@ func (c *Config) newWorkspaces(getter generic.RESTOptionsGetter, boxes *sandbox.
 }
 
 // volumeFacts returns the function that reads what decides about the volume of a request's namespace.
-func (c *Config) volumeFacts(reader *neighbours.Reader) func(context.Context) (lifecycle.StorageFacts, error) {
-	return func(ctx context.Context) (lifecycle.StorageFacts, error) {
+func (c *Config) volumeFacts(reader *neighbours.Reader) func(context.Context) (workspacerules.StorageFacts, error) {
+	return func(ctx context.Context) (workspacerules.StorageFacts, error) {
 		namespace := request.NamespaceValue(ctx)
-		facts := lifecycle.StorageFacts{Namespace: namespace, Provision: c.Workspaces.Provision,
+		facts := workspacerules.StorageFacts{Namespace: namespace, Provision: c.Workspaces.Provision,
 			Scoped: c.Workspaces.ContentScoped}
 		workspace, err := reader.Workspace(ctx, namespace)
 		if err != nil {
@@ -142,7 +142,7 @@ func (c *Config) volumeFacts(reader *neighbours.Reader) func(context.Context) (l
 		if workspace != nil {
 			facts.Workspaces.Items = append(facts.Workspaces.Items, *workspace)
 		}
-		claim, err := c.Host.CoreV1().PersistentVolumeClaims(namespace).Get(ctx, lifecycle.VolumeName(namespace),
+		claim, err := c.Host.CoreV1().PersistentVolumeClaims(namespace).Get(ctx, workspacerules.VolumeName(namespace),
 			metav1.GetOptions{})
 		if err == nil {
 			facts.Claim = claim

@@ -14,7 +14,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/accounting"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/sandboxspec"
 )
 
 func TestWhy_APendingClaim_SaysWhetherItsClassHasChanged(t *testing.T) {
@@ -45,7 +45,7 @@ func TestWhy_AClaimWithSettings_ShowsThem_AndBlamesOnlyARealChangeOfItsClass(t *
 		w.claim.Status.Phase = v1alpha1.PhasePending
 		w.claim.Spec.ClassRef = v1alpha1.ClassReference{Kind: v1alpha1.SandboxClassKind, Name: "shell"}
 		w.claim.Spec.Settings = &settings
-		w.others[0].(*v1alpha1.Sandbox).Spec.Class = *lifecycle.WithSettings(&class.Spec, settings)
+		w.others[0].(*v1alpha1.Sandbox).Spec.Class = *sandboxspec.WithSettings(&class.Spec, settings)
 		w.others = append(w.others, class)
 		change(w, &class.Spec)
 

@@ -14,7 +14,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/mounts"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
@@ -76,7 +76,7 @@ func (p *Projects) beginCreate(ctx context.Context, obj runtime.Object,
 }
 
 // All returns the projects of the namespace of ctx, including any that were stored just before the call.
-func (p *Projects) All(ctx context.Context) (lifecycle.Projects, error) {
+func (p *Projects) All(ctx context.Context) (workspacerules.Projects, error) {
 	list, err := p.List(access.ForResource(ctx, p.DefaultQualifiedResource), &internalversion.ListOptions{})
 	if err != nil {
 		return nil, err

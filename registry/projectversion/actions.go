@@ -9,14 +9,14 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
 // Undo gives projectversions/{name}/undo: a promotion whose changes are those of the version, backwards.
 func (v *Versions) Undo() *PromoteREST {
 	return v.actionOn("undo", func(version *v1alpha1.ProjectVersion) (v1alpha1.ProjectVersionSpec, error) {
-		if !lifecycle.Undoable(version) || version.DeletionTimestamp != nil {
+		if !workspacerules.Undoable(version) || version.DeletionTimestamp != nil {
 			return v1alpha1.ProjectVersionSpec{}, refuse(v1alpha1.StatusReasonNotUndoable, version.Name,
 				"%s: name a Completed version that has changed files", standing(version))
 		}
@@ -27,7 +27,7 @@ func (v *Versions) Undo() *PromoteREST {
 // Retry gives projectversions/{name}/retry: another promotion of the same directory, whose claim may have ended.
 func (v *Versions) Retry() *PromoteREST {
 	return v.actionOn("retry", func(version *v1alpha1.ProjectVersion) (v1alpha1.ProjectVersionSpec, error) {
-		if !lifecycle.Retriable(version) || version.DeletionTimestamp != nil {
+		if !workspacerules.Retriable(version) || version.DeletionTimestamp != nil {
 			return v1alpha1.ProjectVersionSpec{}, refuse(v1alpha1.StatusReasonNotRetriable, version.Name,
 				"%s: name a promotion of a sandbox's work that Failed, "+
 					"was Refused or is PartlyPromoted; to repeat a preview or an undo, request it again", standing(version))

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	clocktesting "k8s.io/utils/clock/testing"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/etcd"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/etcd/etcdtest"
@@ -29,7 +29,7 @@ type replica struct {
 	t        *testing.T
 	clock    *clocktesting.FakeClock
 	versions *Versions
-	projects lifecycle.Projects
+	projects workspacerules.Projects
 }
 
 func newReplica(t *testing.T, store *registrytest.Store) *replica {
@@ -37,7 +37,7 @@ func newReplica(t *testing.T, store *registrytest.Store) *replica {
 	r := &replica{t: t, clock: clocktesting.NewFakeClock(time.Unix(1e9, 0))}
 	var err error
 	r.versions, err = New(store.Scheme, store, r.clock, Surroundings{
-		Projects: func(context.Context) (lifecycle.Projects, error) { return r.projects, nil },
+		Projects: func(context.Context) (workspacerules.Projects, error) { return r.projects, nil },
 	})
 	require.NoError(t, err)
 	t.Cleanup(r.versions.Destroy)

@@ -22,7 +22,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/budget"
@@ -153,7 +153,7 @@ func (v *Versions) start(ctx context.Context, source Source, how *sandbox.Sandbo
 		if err != nil {
 			return nil, err
 		}
-		next := lifecycle.NextVersion(request.NamespaceValue(ctx), spec, existing, v.waits.Clock.Now())
+		next := workspacerules.NextVersion(request.NamespaceValue(ctx), spec, existing, v.waits.Clock.Now())
 		hub := restutil.Convert(next, v1alpha1.Convert_v1alpha1_ProjectVersion_To_sandbox_ProjectVersion)
 		created, err := v.Create(ctx, hub, rest.ValidateAllObjectFunc, options)
 		if err == nil {
@@ -187,7 +187,7 @@ func (v *Versions) listIfRoom(ctx context.Context,
 	var counted, inLine, size int
 	for i := range all {
 		version := &all[i]
-		if version.Status.Proposal != nil || lifecycle.IsOfProposal(&version.Spec) != lifecycle.IsOfProposal(next) {
+		if version.Status.Proposal != nil || workspacerules.IsOfProposal(&version.Spec) != workspacerules.IsOfProposal(next) {
 			continue
 		}
 		counted++
@@ -215,7 +215,7 @@ func (v *Versions) startedFrom(ctx context.Context, source Source, name string) 
 		return nil, err
 	}
 	transfers := version.Spec.Project == source.Project &&
-		lifecycle.IsTransfer(v1alpha1.PromotionCause(version.Spec.Cause))
+		workspacerules.IsTransfer(v1alpha1.PromotionCause(version.Spec.Cause))
 	if !transfers && claimOf(version).UID != source.UID &&
 		ptr.Deref(version.Spec.Of, sandbox.VersionReference{}).UID != source.UID {
 		return nil, apierrors.NewNotFound(v.DefaultQualifiedResource, name)

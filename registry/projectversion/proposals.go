@@ -11,7 +11,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
 )
 
@@ -30,9 +30,9 @@ func (v *Versions) Reject() *PromoteREST { return v.decision("reject", v1alpha1.
 
 func (v *Versions) decision(subresource string, cause v1alpha1.PromotionCause) *PromoteREST {
 	return v.actionOn(subresource, func(proposal *v1alpha1.ProjectVersion) (v1alpha1.ProjectVersionSpec, error) {
-		if !lifecycle.IsPending(proposal) {
+		if !workspacerules.IsPending(proposal) {
 			return v1alpha1.ProjectVersionSpec{}, refuse(v1alpha1.StatusReasonNotPending, proposal.Name, "%s",
-				lifecycle.Standing(proposal))
+				workspacerules.Standing(proposal))
 		}
 		spec := following(proposal, cause)
 		spec.ClaimRef = proposal.Spec.ClaimRef
@@ -91,7 +91,7 @@ func (r *OutcomeREST) Create(ctx context.Context, name string, obj runtime.Objec
 	}
 	body.ManagedFields = nil
 	body.Status = sandbox.SandboxSyncStatus{Version: version.Name}
-	if !version.Status.Phase.Ended() || lifecycle.IsPending(version) {
+	if !version.Status.Phase.Ended() || workspacerules.IsPending(version) {
 		body.Status.RetryAfterSeconds = outcomeInterval
 	}
 	status := version.Status
@@ -107,7 +107,7 @@ func (r *OutcomeREST) find(ctx context.Context, name string) (*v1alpha1.ProjectV
 		return nil, err
 	}
 	notFound := apierrors.NewNotFound(r.versions.DefaultQualifiedResource, name)
-	version := lifecycle.Outcome(name, versions)
+	version := workspacerules.Outcome(name, versions)
 	if version == nil || version.Spec.AgentRuntime == "" {
 		return nil, notFound
 	}

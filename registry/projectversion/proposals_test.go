@@ -14,7 +14,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/recordstore"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/recordstore/recordtest"
 )
@@ -88,11 +88,11 @@ func TestDecision_TheQueueIsFullOfAnAgentsSyncs_IsStillAccepted(t *testing.T) {
 func TestUndoAndPush_OfAPathThatRequiresApproval_NeedThatRight(t *testing.T) {
 	r := alone(t)
 	placed := r.ends(r.starts(r.sync(), "projects/x/inner", asked{}).Name, sandbox.PromotionCompleted, 1)
-	r.projects = lifecycle.Projects{
+	r.projects = workspacerules.Projects{
 		{Spec: v1alpha1.SandboxProjectSpec{Path: "projects/x", RequireApproval: true}},
 		{ObjectMeta: metav1.ObjectMeta{Name: "around"}, Spec: v1alpha1.SandboxProjectSpec{Path: "projects"}},
 	}
-	r.versions.VolumeFacts = func(context.Context) (facts lifecycle.StorageFacts, _ error) {
+	r.versions.VolumeFacts = func(context.Context) (facts workspacerules.StorageFacts, _ error) {
 		facts.Claim = &corev1.PersistentVolumeClaim{Spec: corev1.PersistentVolumeClaimSpec{VolumeName: "bound"}}
 		return facts, nil
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/recordstore"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
@@ -84,8 +84,8 @@ type Versions struct {
 // Surroundings is what the actions on versions need to know. The functions are for the namespace of their context.
 type Surroundings struct {
 	Authorizer  authorizer.Authorizer
-	Projects    func(context.Context) (lifecycle.Projects, error)
-	VolumeFacts func(context.Context) (lifecycle.StorageFacts, error)
+	Projects    func(context.Context) (workspacerules.Projects, error)
+	VolumeFacts func(context.Context) (workspacerules.StorageFacts, error)
 }
 
 func New(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, clock clock.Clock,

@@ -17,7 +17,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 )
 
 // transferWait is how long the call that carries a transfer waits for its pod to listen.
@@ -60,7 +60,7 @@ func (v *Versions) volume(ctx context.Context) (v1alpha1.WorkspaceVolume, error)
 	if err != nil {
 		return v1alpha1.WorkspaceVolume{}, err
 	}
-	switch storage := lifecycle.StorageOf(facts); {
+	switch storage := workspacerules.StorageOf(facts); {
 	case storage.Volume != nil:
 		return *storage.Volume, nil
 	case storage.CreateFor != nil:
@@ -86,7 +86,7 @@ func (r *TransferREST) Connect(ctx context.Context, name string, _ runtime.Objec
 	if err != nil {
 		return nil, err
 	}
-	if !lifecycle.IsTransfer(v1alpha1.PromotionCause(version.Spec.Cause)) {
+	if !workspacerules.IsTransfer(v1alpha1.PromotionCause(version.Spec.Cause)) {
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("ProjectVersion %s is neither a push nor a pull", name))
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {

@@ -17,7 +17,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
@@ -76,7 +76,7 @@ func (f *Free) Take(namespace string, want *v1alpha1.SandboxSpec) *v1alpha1.Sand
 		return nil
 	}
 	for _, obj := range free {
-		if box := versioned(obj.(*sandbox.Sandbox)); lifecycle.IsFree(box) && !box.CreationTimestamp.Time.Before(f.since) && lifecycle.Fits(box, want) {
+		if box := versioned(obj.(*sandbox.Sandbox)); scheduling.IsFree(box) && !box.CreationTimestamp.Time.Before(f.since) && scheduling.Fits(box, want) {
 			_ = f.known.Delete(obj) // it cannot fail: the object has a name
 			return box
 		}
@@ -98,7 +98,7 @@ func (f *Free) Bind(ctx context.Context, box *v1alpha1.Sandbox, to sandbox.Claim
 	info := rest.DefaultUpdatedObjectInfo(nil, func(_ context.Context, _, old runtime.Object) (runtime.Object, error) {
 		next := old.DeepCopyObject().(*sandbox.Sandbox)
 		isSame := next.UID == box.UID && next.Spec.Reuses == box.Spec.Reuses
-		if !isSame || next.Status.Phase != sandbox.SandboxReady || !lifecycle.IsFree(versioned(next)) {
+		if !isSame || next.Status.Phase != sandbox.SandboxReady || !scheduling.IsFree(versioned(next)) {
 			return nil, ErrTaken
 		}
 		next.Spec.ClaimRef = &to

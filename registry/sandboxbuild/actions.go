@@ -12,7 +12,7 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/sandboxspec"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
@@ -52,7 +52,7 @@ func (a actions) authorizeBuilds(ctx context.Context, name string) (*omniav1alph
 		if len(validation.ValidateDeclaredClass(callers.ClassOf(declared))) > 0 {
 			continue
 		}
-		class, _, err := a.classes(ctx, owner.Namespace, lifecycle.ClassOf(declared), txn.FromStore)
+		class, _, err := a.classes(ctx, owner.Namespace, sandboxspec.ClassOf(declared), txn.FromStore)
 		if err != nil || class != nil && class.Snapshots {
 			return owner, err
 		}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/units"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/snapshotrules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxsnapshot"
@@ -27,7 +27,7 @@ type reservation struct {
 	body      io.Reader
 	snapshots *sandboxsnapshot.Snapshots
 	claims    *sandboxclaim.Store
-	limits    lifecycle.SnapshotLimits
+	limits    snapshotrules.SnapshotLimits
 
 	// mu is needed because a transport may still read a body after its request has failed.
 	mu     sync.Mutex
@@ -96,10 +96,10 @@ func (r *reservation) check(size int64) error {
 func (r *reservation) usedByOthers() (int64, error) {
 	all, err := r.snapshots.All(r.ctx)
 	var claims []*v1alpha1.SandboxClaim
-	if slices.ContainsFunc(all, lifecycle.IsEvictable) {
+	if slices.ContainsFunc(all, snapshotrules.IsEvictable) {
 		claims, err = r.claims.AllCached(r.ctx)
 	}
-	return lifecycle.UsageBeside(r.upload, all, claims).Bytes, err
+	return snapshotrules.UsageBeside(r.upload, all, claims).Bytes, err
 }
 
 // stop keeps later reads from changing the upload. It returns why a read was refused, if one was.

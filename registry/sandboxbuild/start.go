@@ -19,7 +19,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/buildrules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/budget"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
@@ -128,7 +128,7 @@ func (r *StartREST) newBuild(id string, owner *omniav1alpha1.AgentRuntime,
 	}
 	if asked.Recipe == nil {
 		build.Status.Reason = v1alpha1.ReasonWaitingForRecipe
-		build.Status.ExpiresAt = &metav1.Time{Time: r.claims.Clock.Now().Add(lifecycle.BuildRetention)}
+		build.Status.ExpiresAt = &metav1.Time{Time: r.claims.Clock.Now().Add(buildrules.BuildRetention)}
 	}
 	return build
 }

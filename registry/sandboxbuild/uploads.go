@@ -20,7 +20,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/buildrules"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/snapshotrules"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/callertoken"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
@@ -46,7 +47,7 @@ var errUploadRevoked = apierrors.NewForbidden(sandbox.Resource("sandboxbuilds"),
 
 // Uploads is what UploadREST needs from the rest of the server.
 type Uploads struct {
-	Limits lifecycle.SnapshotLimits
+	Limits snapshotrules.SnapshotLimits
 	Store  func(context.Context) (snapshotapi.Client, error)
 	// Revoked reports whether the credential of a request has been revoked since the request began. It may be nil.
 	Revoked func(context.Context) (bool, error)
@@ -116,8 +117,8 @@ func (r *UploadREST) describe(ctx context.Context, owner *omniav1alpha1.AgentRun
 // isPresent reports whether a runtime has an upload that lasts long enough for a new build.
 func (r *UploadREST) isPresent(ctx context.Context, runtimeUID types.UID, hash string) (bool, error) {
 	snapshots, err := r.snapshots.OfRuntime(ctx, runtimeUID)
-	upload := lifecycle.FindUpload(snapshots, hash)
-	return upload != nil && r.claims.Clock.Since(upload.Spec.RequestedAt.Time) < lifecycle.BuildRetention, err
+	upload := buildrules.FindUpload(snapshots, hash)
+	return upload != nil && r.claims.Clock.Since(upload.Spec.RequestedAt.Time) < buildrules.BuildRetention, err
 }
 
 // receiveWhileAllowed ends an upload whose caller loses access.
@@ -174,7 +175,7 @@ func (r *UploadREST) checkAccess(ctx context.Context, owner *omniav1alpha1.Agent
 
 // receive creates the object before the store gets a byte, so that its finalizer removes whatever is stored.
 func (r *UploadREST) receive(ctx context.Context, owner *omniav1alpha1.AgentRuntime, hash string, request *http.Request) error {
-	upload := lifecycle.NewUpload(owner.Namespace, v1alpha1.SnapshotIDPrefix+strings.ToLower(rand.Text()), v1alpha1.SandboxSnapshotSpec{
+	upload := buildrules.NewUpload(owner.Namespace, v1alpha1.SnapshotIDPrefix+strings.ToLower(rand.Text()), v1alpha1.SandboxSnapshotSpec{
 		AgentRuntimeRef: v1alpha1.AgentRuntimeReference{Name: owner.Name}, AgentRuntimeUID: owner.UID, Files: hash,
 		RequestedAt: metav1.MicroTime{Time: r.claims.Clock.Now().Truncate(time.Microsecond)}, // as it is stored
 	}, r.Limits)

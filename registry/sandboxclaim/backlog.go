@@ -10,6 +10,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
 )
@@ -82,7 +83,7 @@ func (b *Backlog) AdmitSuspension(namespace, name string) error {
 
 // Admit refuses another claim of an AgentRuntime if too many of its claims wait. The runtime may be nil.
 func (b *Backlog) Admit(namespace, name string, runtime *omniav1alpha1.AgentRuntime) error {
-	limit := lifecycle.MaxWaiting(runtime)
+	limit := scheduling.MaxWaiting(runtime)
 	if b.Len(namespace, name) < limit {
 		return nil
 	}

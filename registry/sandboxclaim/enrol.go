@@ -23,6 +23,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/accounting"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/connections"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/acquirerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/keys"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
@@ -179,7 +180,7 @@ func (e *enrolment) step(ctx context.Context) (*sandbox.SandboxClaim, error) {
 		return nil, refusal.New(v1alpha1.StatusReasonEnrolmentInProgress, e.name,
 			"the person with the pseudonym %s is currently signing in to Connection %s, until %s at the latest: try again then",
 			claim.Spec.RequestedBy.Subject, e.connection.Name,
-			lifecycle.EnrolmentDeadline(Versioned(claim)).UTC().Format(time.RFC3339))
+			acquirerules.EnrolmentDeadline(Versioned(claim)).UTC().Format(time.RFC3339))
 	case !own && e.named:
 		return nil, apierrors.NewNotFound(sandbox.Resource("sandboxclaims"), e.name)
 	case !dryrun.IsDryRun(e.options.DryRun):
@@ -245,7 +246,7 @@ func (e *enrolment) answer(claim *sandbox.SandboxClaim) sandbox.SandboxEnrolStat
 		ExpiresAt: claim.Status.ExpiresAt, Reason: cmp.Or(ready.Reason, v1alpha1.ReasonCreating), Message: cmp.Or(ready.Message, lifecycle.CreatingMessage),
 	}
 	if out.Phase == sandbox.PhasePending {
-		out.ExpiresAt, out.RetryAfterSeconds = lifecycle.EnrolmentExpiry(Versioned(claim)), RetryAfterSeconds
+		out.ExpiresAt, out.RetryAfterSeconds = acquirerules.EnrolmentExpiry(Versioned(claim)), RetryAfterSeconds
 	}
 	for view := range claim.Status.Addresses { // it has no other
 		out.ViewPath = path.Join("/apis", v1alpha1.SchemeGroupVersion.String(), "namespaces", claim.Namespace, "sandboxclaims", claim.Name, "proxy", view) + "/"

@@ -16,7 +16,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/accounting"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/format1"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
 )
@@ -37,9 +37,9 @@ func (c *Store) Migrate(ctx context.Context, namespace, name, resourceVersion st
 		return nil, ChangedMeanwhile(name)
 	}
 	versioned, migrated := Versioned(old), old.DeepCopy()
-	lifecycle.MigrateStatus(versioned, c.Clock.Now())
+	format1.MigrateStatus(versioned, c.Clock.Now())
 	CopyStatus(versioned, migrated)
-	if !lifecycle.HasFormat1Name(versioned) { // it was created by hand
+	if !format1.HasName(versioned) { // it was created by hand
 		_, _, err := c.Status.Update(ctx, name, rest.DefaultUpdatedObjectInfo(migrated), nil,
 			rest.ValidateAllObjectUpdateFunc, false, &metav1.UpdateOptions{})
 		return migrated, err

@@ -19,6 +19,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/sandboxspec"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
@@ -106,11 +108,11 @@ func (r *SearchREST) find(ctx context.Context, owner *omniav1alpha1.AgentRuntime
 
 func (r *SearchREST) withinLimit(ctx context.Context, owner *omniav1alpha1.AgentRuntime,
 	claim *v1alpha1.SandboxClaim) (bool, error) {
-	if !lifecycle.WaitsForPlace(claim) {
+	if !lifecycle.WaitsForCapacity(claim) {
 		return claim.Status.Phase != v1alpha1.PhaseQueued, nil
 	}
 	all, err := r.find(ctx, owner, &sandbox.SandboxSearchSpec{})
-	return lifecycle.ClaimsAhead(claim, all) < int(owner.MaxConcurrent()), err
+	return scheduling.ClaimsAhead(claim, all) < int(owner.MaxConcurrent()), err
 }
 
 // declared returns the sandboxes of the runtime's ToolRegistry.
@@ -122,7 +124,7 @@ func (r *SearchREST) declared(ctx context.Context,
 	}
 	volumes := sets.New[string]()
 	for _, declared := range registry.Spec.Sandboxes {
-		class, _, err := r.classes(ctx, owner.Namespace, lifecycle.ClassOf(declared), txn.FromCache)
+		class, _, err := r.classes(ctx, owner.Namespace, sandboxspec.ClassOf(declared), txn.FromCache)
 		if err != nil {
 			return out, err
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/mounts"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
 	"github.com/altairalabs/omnia-sandboxes/registry/projectversion"
@@ -71,7 +72,7 @@ func (s syncing) describe(ctx context.Context, claim *v1alpha1.SandboxClaim) (_ 
 			return v1alpha1.ProjectVersionSpec{}, err
 		}
 	}
-	spec, promoted := lifecycle.WorkOf(claim, box)
+	spec, promoted := workspacerules.WorkOf(claim, box)
 	if !promoted || claim.Status.Phase != v1alpha1.PhaseBound && !lifecycle.Asleep(claim) || claim.DeletionTimestamp != nil {
 		return v1alpha1.ProjectVersionSpec{}, notPromoted(claim, box)
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/snapshotrules"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
@@ -71,7 +71,7 @@ func (r *SearchREST) Create(ctx context.Context, name string, obj runtime.Object
 	if err != nil {
 		return nil, err
 	}
-	found, _ := lifecycle.SplitSuperseded(all)
+	found, _ := snapshotrules.SplitSuperseded(all)
 	found = slices.DeleteFunc(found, func(s *v1alpha1.SandboxSnapshot) bool {
 		untagged, _, _ := strings.Cut(s.Spec.Name, ":")
 		return spec.Snapshot != "" && !s.IsCalled(spec.Snapshot) || spec.Untagged != "" && spec.Untagged != untagged ||
@@ -108,7 +108,7 @@ func (r *RemoveREST) Create(ctx context.Context, name string, obj runtime.Object
 	if body.Status.Deleted, err = r.removeBuilds(ctx, owner.UID, body.Spec.Snapshot, options.DryRun); err != nil {
 		return nil, err
 	}
-	for _, snapshot := range lifecycle.ToRemove(all, body.Spec.Snapshot) {
+	for _, snapshot := range snapshotrules.ToRemove(all, body.Spec.Snapshot) {
 		if err := r.snapshots.Remove(ctx, snapshot, options.DryRun); err != nil {
 			return nil, err
 		}

@@ -18,7 +18,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
@@ -78,7 +78,7 @@ func asBuilt(*corev1.PodSpec) {}
 
 func withWorkspaceVolume(namespace string) func(*corev1.PodSpec) {
 	return func(p *corev1.PodSpec) {
-		source := &corev1.PersistentVolumeClaimVolumeSource{ClaimName: lifecycle.VolumeName(namespace)}
+		source := &corev1.PersistentVolumeClaimVolumeSource{ClaimName: workspacerules.VolumeName(namespace)}
 		p.Volumes = append(p.Volumes, corev1.Volume{Name: "workspace", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: source}})
 	}
 }

@@ -20,7 +20,7 @@ import (
 	"k8s.io/component-base/metrics/legacyregistry"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 )
 
@@ -154,7 +154,7 @@ const volumeStats = "kubelet_volume_stats_"
 // addVolumeStats adds what a kubelet reports of our volumes. The local cluster's cannot be asked, because a kubelet
 // has no figures for a hostPath volume.
 func (k told) addVolumeStats() {
-	volumes := sets.New(lifecycle.VolumeName("agents"), snapshotapi.StoreName)
+	volumes := sets.New(workspacerules.VolumeName("agents"), snapshotapi.StoreName)
 	for _, name := range []string{"available_bytes", "capacity_bytes", "inodes_free", "inodes"} {
 		k.at(kubelet, volumeStats+name, false).values["persistentvolumeclaim"] = volumes
 	}

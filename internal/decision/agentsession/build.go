@@ -11,6 +11,8 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/agentapi"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 )
@@ -21,7 +23,7 @@ type Setting struct {
 	// AttestURL is where pods reach the attestation service; empty if there is none.
 	AttestURL string
 	// Storage is the namespace's workspace volume. It matters only for a run that has a workspace.
-	Storage lifecycle.Storage
+	Storage workspacerules.Storage
 	// Limits bound what a fork copies.
 	Limits task.Limits
 }
@@ -103,9 +105,9 @@ func (g Governance) NeedsVolume() bool {
 }
 
 // PoolOf finds out which Sandboxes a pool of an Agent has. Their pods run the Agent's image, so the policy and revocations hold for them too.
-func (in Setting) PoolOf(pool *v1alpha1.SandboxPool, by Governance, revocations []v1alpha1.AgentRevocation) lifecycle.Pool {
-	cannot := func(reason, message string) lifecycle.Pool {
-		return lifecycle.Pool{Object: pool, Reason: reason, Message: message}
+func (in Setting) PoolOf(pool *v1alpha1.SandboxPool, by Governance, revocations []v1alpha1.AgentRevocation) scheduling.Pool {
+	cannot := func(reason, message string) scheduling.Pool {
+		return scheduling.Pool{Object: pool, Reason: reason, Message: message}
 	}
 	if missing, waiting := by.missing(pool.Namespace, pool.AgentName()); waiting != "" {
 		return cannot(missing.Reason, missing.Message)
@@ -124,7 +126,7 @@ func (in Setting) PoolOf(pool *v1alpha1.SandboxPool, by Governance, revocations 
 	if obstacle != nil {
 		return cannot(obstacle.Reason, obstacle.Message)
 	}
-	return lifecycle.Pool{Object: pool, Wanted: spec}
+	return scheduling.Pool{Object: pool, Wanted: spec}
 }
 
 // Env has the session's variables, except those that its Agent sets: what was judged runs.

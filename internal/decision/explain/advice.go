@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 )
 
 // remedies say what to do, by the reason of a claim's Ready condition.
@@ -120,5 +120,5 @@ func (f Facts) advice() string {
 		replace = "\nChanges to a class apply only to new sandboxes. To get one: kubectl delete sbx " + claim.Status.SandboxName + in
 	}
 	return strings.NewReplacer("{claim}", claim.Name+in, "{class}", f.class(), "{runtime}", "AgentRuntime "+claim.RuntimeName(), " {replace}", replace,
-		"{role}", role, "{volume}", "pvc "+lifecycle.VolumeName(claim.Namespace)+in).Replace(advice)
+		"{role}", role, "{volume}", "pvc "+workspacerules.VolumeName(claim.Namespace)+in).Replace(advice)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/groups"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/mounts"
 )
 
@@ -73,16 +74,16 @@ func (f Facts) summary() string {
 		return terminating(f.Claim)
 	case status.Phase == "":
 		return "New: the server has not processed it yet"
-	case lifecycle.WaitsForPlace(f.Claim) && f.Runtime != nil:
+	case lifecycle.WaitsForCapacity(f.Claim) && f.Runtime != nil:
 		return fmt.Sprintf("Queued, number %d in line: %s.%s",
-			lifecycle.PlaceInQueue(f.Claim, f.Siblings), f.queueCause(), f.nextPlace())
+			scheduling.PositionInQueue(f.Claim, f.Siblings), f.queueCause(), f.nextPlace())
 	default:
 		return fmt.Sprintf("%s (%s): %s", status.Phase, f.reason(), v1alpha1.ReadyCondition(status.Conditions).Message)
 	}
 }
 
 func (f Facts) queueCause() string {
-	if lifecycle.WaitsWithGroup(f.Claim, f.Siblings) {
+	if scheduling.WaitsWithGroup(f.Claim, f.Siblings) {
 		return v1alpha1.ReadyCondition(f.Claim.Status.Conditions).Message
 	}
 	return fmt.Sprintf("AgentRuntime %s has as many sandboxes as its maxConcurrent of %d allows",

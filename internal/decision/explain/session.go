@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 )
 
 // SessionFacts are what is known about an AgentSession. Whatever does not exist, or could not be read, is nil.
@@ -135,7 +135,7 @@ func (f SessionFacts) advice(reason string) string {
 		}
 	}
 	in := " -n " + s.Namespace
-	return strings.NewReplacer("{session}", s.Name+in, "{agent}", "Agent "+s.AgentName(), "{volume}", "pvc "+lifecycle.VolumeName(s.Namespace)+in,
+	return strings.NewReplacer("{session}", s.Name+in, "{agent}", "Agent "+s.AgentName(), "{volume}", "pvc "+workspacerules.VolumeName(s.Namespace)+in,
 		"{path}", fmt.Sprintf("/apis/%s/namespaces/%s/agentsessions/%s", v1alpha1.SchemeGroupVersion, s.Namespace, s.Name)).Replace(advice)
 }
 

@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/internal/fixture"
 )
 
 func TestAssess(t *testing.T) {
@@ -89,7 +90,7 @@ func reporting(phase v1alpha1.SandboxPhase, reason string, ago time.Duration) *v
 	return &v1alpha1.Sandbox{
 		ObjectMeta: metav1.ObjectMeta{Name: "box"},
 		Status: v1alpha1.SandboxStatus{Phase: phase, Addresses: map[string]string{"mcp": "10.0.0.1:8080"}, Conditions: []metav1.Condition{
-			{Type: v1alpha1.ConditionReady, Reason: reason, Message: "words", LastTransitionTime: metav1.Time{Time: now.Add(-ago)}},
+			{Type: v1alpha1.ConditionReady, Reason: reason, Message: "words", LastTransitionTime: metav1.Time{Time: fixture.Now.Add(-ago)}},
 		}},
 	}
 }
@@ -97,7 +98,7 @@ func reporting(phase v1alpha1.SandboxPhase, reason string, ago time.Duration) *v
 func TestStarting(t *testing.T) {
 	const pending, creating = v1alpha1.SandboxPending, v1alpha1.ReasonCreating
 	wasReady := reporting(pending, creating, time.Second)
-	wasReady.Status.ReadyAt = at(-time.Hour)
+	wasReady.Status.ReadyAt = fixture.At(-time.Hour)
 	tests := map[string]struct {
 		sandbox *v1alpha1.Sandbox
 		left    time.Duration
@@ -111,13 +112,13 @@ func TestStarting(t *testing.T) {
 		"it says nothing yet: not kept back":              {&v1alpha1.Sandbox{}, 0},
 	}
 	for name, tt := range tests {
-		t.Run(name, func(t *testing.T) { assert.Equal(t, tt.left, Starting(tt.sandbox, now)) })
+		t.Run(name, func(t *testing.T) { assert.Equal(t, tt.left, Starting(tt.sandbox, fixture.Now)) })
 	}
 }
 
 func TestBoundWith(t *testing.T) {
 	type change = func(*v1alpha1.SandboxClaim, *v1alpha1.Sandbox)
-	weakened := metav1.Condition{Type: v1alpha1.ConditionIsolationWeakened, Status: metav1.ConditionTrue, Reason: "Wider", LastTransitionTime: metav1.Time{Time: now}}
+	weakened := metav1.Condition{Type: v1alpha1.ConditionIsolationWeakened, Status: metav1.ConditionTrue, Reason: "Wider", LastTransitionTime: metav1.Time{Time: fixture.Now}}
 	boundAfter := func(change change) bool {
 		c := &v1alpha1.SandboxClaim{ObjectMeta: metav1.ObjectMeta{Name: "a", UID: "a"}, Status: v1alpha1.SandboxClaimStatus{Phase: v1alpha1.PhasePending, SandboxName: "box"}}
 		s := reporting(v1alpha1.SandboxReady, v1alpha1.ReasonSandboxReady, 0)
@@ -131,23 +132,25 @@ func TestBoundWith(t *testing.T) {
 	}), "the claim has been told of the isolation already")
 	for name, change := range map[string]change{
 		"the Sandbox is not Ready":       func(_ *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) { s.Status.Phase = v1alpha1.SandboxPending },
-		"the Sandbox is being deleted":   func(_ *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) { beingDeleted(s) },
+		"the Sandbox is being deleted":   func(_ *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) { fixture.BeingDeleted(s) },
 		"the Sandbox is another claim's": func(_ *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) { s.Spec.ClaimRef.UID = "b" },
 		"the isolation is news": func(_ *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) {
 			s.Status.Conditions = append(s.Status.Conditions, weakened)
 		},
 		"the claim names another":    func(c *v1alpha1.SandboxClaim, _ *v1alpha1.Sandbox) { c.Status.SandboxName = "other" },
 		"the claim has failed":       func(c *v1alpha1.SandboxClaim, _ *v1alpha1.Sandbox) { c.Status.Phase = v1alpha1.PhaseFailed },
-		"the claim was Bound before": func(c *v1alpha1.SandboxClaim, _ *v1alpha1.Sandbox) { c.Status.BoundAt = at(-time.Hour) },
-		"the claim is being deleted": func(c *v1alpha1.SandboxClaim, _ *v1alpha1.Sandbox) { c.DeletionTimestamp = &metav1.Time{Time: now} },
-		"the claim is an enrolment":  func(c *v1alpha1.SandboxClaim, _ *v1alpha1.Sandbox) { c.Spec.Enrolment = &v1alpha1.Enrolment{} },
+		"the claim was Bound before": func(c *v1alpha1.SandboxClaim, _ *v1alpha1.Sandbox) { c.Status.BoundAt = fixture.At(-time.Hour) },
+		"the claim is being deleted": func(c *v1alpha1.SandboxClaim, _ *v1alpha1.Sandbox) {
+			c.DeletionTimestamp = &metav1.Time{Time: fixture.Now}
+		},
+		"the claim is an enrolment": func(c *v1alpha1.SandboxClaim, _ *v1alpha1.Sandbox) { c.Spec.Enrolment = &v1alpha1.Enrolment{} },
 	} {
 		assert.False(t, boundAfter(change), name)
 	}
 }
 
 func TestFollow(t *testing.T) {
-	ends := beingDeleted(reporting(v1alpha1.SandboxReady, v1alpha1.ReasonSandboxReady, 0))
+	ends := fixture.BeingDeleted(reporting(v1alpha1.SandboxReady, v1alpha1.ReasonSandboxReady, 0))
 	tests := map[string]struct {
 		sandbox *v1alpha1.Sandbox
 		phase   v1alpha1.Phase
@@ -173,5 +176,17 @@ func TestFollow(t *testing.T) {
 			assert.Contains(t, got.Message, tt.message)
 			assert.Equal(t, tt.phase == v1alpha1.PhaseBound, got.Addresses != nil, "a claim has addresses only while it is Bound")
 		})
+	}
+}
+
+func TestAssess_UnschedulableBecauseOfTheVolume_SaysSo(t *testing.T) {
+	for message, begins := range map[string]string{
+		"1 node(s) didn't match pod affinity rules":               "^the workspace volume is ReadWriteOnce",
+		"1 node(s) didn't match PersistentVolume's node affinity": "^the workspace volume is tied to a node",
+		"1 node(s) didn't match Pod's node affinity/selector":     "^1 node",
+	} {
+		got := Assess(Observed{Pod: PodObserved{Name: "pod", Unschedulable: message}}).Message
+		assert.Regexp(t, begins, got)
+		assert.Contains(t, got, message)
 	}
 }

@@ -34,7 +34,7 @@ func sharedFolders(class *v1alpha1.SandboxClassSpec) []string {
 }
 
 func workspaceFolders(class *v1alpha1.SandboxClassSpec) []string {
-	if !hasWorkspace(class) {
+	if !HasWorkspace(class) {
 		return nil
 	}
 	return []string{path.Clean(class.Filesystem.Workspace.MountPath)}

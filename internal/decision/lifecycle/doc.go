@@ -1,22 +1,14 @@
-// Package lifecycle makes the server's decisions about claims, Sandboxes and what they own. All of it is pure: the
-// callers gather the facts and the time, and carry out the result.
+// Package lifecycle decides the phases of claims and Sandboxes: when one is ready, fails, expires or is suspended. It
+// also has the verdicts, obstacles and names that its subpackages share. All of them are pure: the callers gather the
+// facts and the time, and carry out the result.
 //
-// Its files, by subject:
+// Each further subject has a subpackage:
 //
-//   - Acquire: acquire.go, admission.go, sessionlimits.go, wait.go, answercache.go, toolregistry.go, enrolment.go
-//   - The spec of a Sandbox: resolve.go, settings.go, choices.go, fullroot.go, gpus.go
-//   - Capacity: places.go, settled.go
-//   - Pools: pools.go, poolshares.go, poolcontents.go, free.go
-//   - Reused pods: reusedpods.go, otherimages.go
-//   - Groups: group.go, groupqueue.go
-//   - Phases and conditions: verdict.go, assess.go, status.go, imagepull.go, scheduling.go, disruption.go
-//   - Network isolation: isolation.go, enforcement.go, hosts.go
-//   - Expiry and suspension: expiry.go, release.go, stop.go, suspend.go, suspendsnapshot.go
-//   - Snapshots and builds: snapshot.go, restore.go, snapshoteviction.go, build.go, buildstages.go
-//   - Workspace volumes: volume.go, workspace.go, directories.go, sessionfiles.go
-//   - Promotions and review: promotion.go, projects.go, chosenproject.go, proposal.go, retention.go
-//   - Names and earlier releases: names.go, format1.go, deprecated.go
-//
-// Decisions about a new subject get a package of their own, below internal. The subjects above stay together because
-// their names are released, and forwarders to other packages would make an import cycle.
+//   - acquirerules: the next step of an acquire or an enrolment
+//   - sandboxspec: the spec of a Sandbox, from its class and its request
+//   - scheduling: which claims and pools get the capacity of an AgentRuntime
+//   - snapshotrules and buildrules: the status and limits of snapshots, and the stages and cache of builds
+//   - workspacerules: workspace volumes, promotions and proposals
+//   - groups: which members of a group reach each other
+//   - format1: the migration of claims from the first storage format
 package lifecycle

@@ -25,7 +25,7 @@ type Expiry struct {
 	Save    bool           // the claim's suspension begins, with a snapshot
 	Cause   ExpiryCause    // of an end, for events and metrics
 
-	retainedUntil time.Time // only with ExpiredAsleep
+	RetainedUntil time.Time // only with ExpiredAsleep
 }
 
 func (e Expiry) Due() bool { return e.Delete || e.Failed != nil || e.Suspend != nil }
@@ -45,7 +45,7 @@ func (e Expiry) Instead(phase v1alpha1.Phase, verdict Verdict) Verdict {
 // Quoting adds the last warning about the claim's pod to the message of its failure. Only these Events say why a readiness probe fails.
 func (e Expiry) Quoting(events []corev1.Event) Expiry {
 	if warning := LastWarning(events); warning != "" {
-		e.Failed = ptr.To(failed(e.Failed.Reason, fmt.Sprintf("%s; the pod's last warning: %s", e.Failed.Message, warning)))
+		e.Failed = ptr.To(Failed(e.Failed.Reason, fmt.Sprintf("%s; the pod's last warning: %s", e.Failed.Message, warning)))
 	}
 	return e
 }
@@ -99,7 +99,7 @@ func Expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime, n
 	if claim.DeletionTimestamp != nil || claim.Spec.Enrolment != nil {
 		return Expiry{}, 0
 	}
-	release, unused, end := releaseDeadline(claim), unusedDeadline(claim, runtime), endDeadline(claim)
+	release, unused, end := ReleaseDeadline(claim), UnusedDeadline(claim, runtime), endDeadline(claim)
 	passed := func(deadline time.Time) bool { return !deadline.IsZero() && !now.Before(deadline) }
 	switch {
 	case Ends(claim):
@@ -120,17 +120,17 @@ func Expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime, n
 	return Expiry{}, slices.MinFunc(pending, time.Time.Compare).Sub(now)
 }
 
-// releaseDeadline is when the claim is deleted because its conversation has ended; zero if it is not. A Failed claim expires only by its timeout.
-func releaseDeadline(claim *v1alpha1.SandboxClaim) time.Time {
+// ReleaseDeadline is when the claim is deleted because its conversation has ended; zero if it is not. A Failed claim expires only by its timeout.
+func ReleaseDeadline(claim *v1alpha1.SandboxClaim) time.Time {
 	if claim.Status.ReleaseAt == nil || Terminal(claim.Status.Phase) {
 		return time.Time{}
 	}
 	return claim.Status.ReleaseAt.Time
 }
 
-// unusedDeadline is when the claim has not been used for too long. It is zero without lastUsedAt, because then nobody knows when it was used.
+// UnusedDeadline is when the claim has not been used for too long. It is zero without lastUsedAt, because then nobody knows when it was used.
 // For a sleeping claim it is zero too, because Sleep decides about that, and so it is while the claim is Saving.
-func unusedDeadline(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime) time.Time {
+func UnusedDeadline(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime) time.Time {
 	if claim.Status.LastUsedAt == nil || claim.Status.Phase == "" || claim.Status.Phase == v1alpha1.PhaseCompleted ||
 		Asleep(claim) || Saving(claim) {
 		return time.Time{}
@@ -157,10 +157,10 @@ func expireUnused(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRunt
 	}
 	switch claim.Status.Phase {
 	case v1alpha1.PhasePending:
-		verdict := failed(v1alpha1.ReasonSandboxNeverReady, fmt.Sprintf("the sandbox did not become ready within %s; last reported: %s", waited, reported))
+		verdict := Failed(v1alpha1.ReasonSandboxNeverReady, fmt.Sprintf("the sandbox did not become ready within %s; last reported: %s", waited, reported))
 		return Expiry{Failed: &verdict, Cause: ExpiredPending}
 	case v1alpha1.PhaseQueued:
-		verdict := failed(v1alpha1.ReasonQueueWaitExceeded, fmt.Sprintf("the claim was queued for %s; last reported: %s", waited, reported))
+		verdict := Failed(v1alpha1.ReasonQueueWaitExceeded, fmt.Sprintf("the claim was queued for %s; last reported: %s", waited, reported))
 		return Expiry{Failed: &verdict, Cause: ExpiredQueued}
 	case v1alpha1.PhaseBound:
 		return Expiry{Delete: true, Cause: ExpiredIdle}
@@ -169,4 +169,12 @@ func expireUnused(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRunt
 	default: // the others do not expire
 		return Expiry{}
 	}
+}
+
+// Sooner returns the shorter of two delays, and ignores one that is not positive.
+func Sooner(current, left time.Duration) time.Duration {
+	if left > 0 && (current == 0 || left < current) {
+		return left
+	}
+	return current
 }

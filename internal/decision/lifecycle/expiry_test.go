@@ -10,6 +10,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/internal/fixture"
 )
 
 // idle is a runtime with this idleTimeout.
@@ -21,13 +22,9 @@ func idle(timeout time.Duration) *omniav1alpha1.AgentRuntime {
 
 // used is a claim in this phase, last used this long ago.
 func used(phase v1alpha1.Phase, ago time.Duration, change ...func(*v1alpha1.SandboxClaim)) *v1alpha1.SandboxClaim {
-	last := func(claim *v1alpha1.SandboxClaim) { claim.Status.LastUsedAt = at(-ago) }
-	return waiter("a", 0, append([]func(*v1alpha1.SandboxClaim){in(phase), last}, change...)...)
+	last := func(claim *v1alpha1.SandboxClaim) { claim.Status.LastUsedAt = fixture.At(-ago) }
+	return fixture.Waiter("a", 0, append([]func(*v1alpha1.SandboxClaim){fixture.In(phase), last}, change...)...)
 }
-
-func neverUsed(claim *v1alpha1.SandboxClaim) { claim.Status.LastUsedAt = nil }
-
-func wasBound(claim *v1alpha1.SandboxClaim) { claim.Status.BoundAt = at(-2 * time.Hour) }
 
 func enrolling(claim *v1alpha1.SandboxClaim) {
 	claim.Spec.Enrolment = &v1alpha1.Enrolment{Connection: "c"}
@@ -43,7 +40,7 @@ type expiryCase struct {
 }
 
 func (c expiryCase) check(t *testing.T) {
-	expiry, after := Expire(c.claim, c.runtime, now)
+	expiry, after := Expire(c.claim, c.runtime, fixture.Now)
 	assert.Equal(t, c.after, after, "when to ask again")
 	assert.Equal(t, c.cause, expiry.Cause)
 	assert.Equal(t, c.cause != "" && c.failed == "", expiry.Delete, "deleted")
@@ -80,11 +77,11 @@ func TestExpire_Stale(t *testing.T) {
 		"Failed, a short idleTimeout, not yet 10 minutes: kept":             {claim: used(failed, 10*time.Minute-tick), runtime: idle(time.Minute), after: tick},
 		"long past: due all the same":                                       {claim: used(bound, 100*hour), runtime: idle(hour), cause: ExpiredIdle},
 		"used in the future, by another clock: kept":                        {claim: used(bound, -time.Minute), runtime: idle(hour), after: hour + time.Minute},
-		"Bound, never used: not measured, never reaped":                     {claim: used(bound, 0, neverUsed), runtime: idle(hour)},
+		"Bound, never used: not measured, never reaped":                     {claim: used(bound, 0, fixture.NeverUsed), runtime: idle(hour)},
 		"no phase: not judged":                                              {claim: used("", 100*hour), runtime: idle(hour)},
 		"Completed: not judged by idleness":                                 {claim: used(v1alpha1.PhaseCompleted, 100*hour), runtime: idle(hour)},
 		"an enrolment: no idle reaping":                                     {claim: used(bound, 100*hour, enrolling), runtime: idle(hour)},
-		"terminating: nothing more is due":                                  {claim: used(bound, 100*hour, terminating), runtime: idle(hour)},
+		"terminating: nothing more is due":                                  {claim: used(bound, 100*hour, fixture.Terminating), runtime: idle(hour)},
 		"idleTimeout unset: 30 minutes":                                     {claim: used(bound, 30*time.Minute), runtime: &omniav1alpha1.AgentRuntime{}, cause: ExpiredIdle},
 		"idleTimeout unset, a microsecond before: kept":                     {claim: used(bound, 30*time.Minute-tick), runtime: &omniav1alpha1.AgentRuntime{}, after: tick},
 		"the runtime is gone: 30 minutes":                                   {claim: used(bound, 30*time.Minute), cause: ExpiredIdle},
@@ -92,7 +89,7 @@ func TestExpire_Stale(t *testing.T) {
 		"an idleTimeout of zero: counts as unset, not as always idle":       {claim: used(bound, time.Minute), runtime: idle(0), after: 29 * time.Minute},
 		"a negative idleTimeout: counts as unset, not as always idle":       {claim: used(bound, time.Minute), runtime: idle(-hour), after: 29 * time.Minute},
 		"Pending, the default idleTimeout is above the floor: 30 minutes":   {claim: used(pending, 10*time.Minute), after: 20 * time.Minute},
-		"Bound once and Pending again: SandboxNeverReady, like every other": {claim: used(pending, hour, wasBound), runtime: idle(hour), cause: ExpiredPending, failed: never},
+		"Bound once and Pending again: SandboxNeverReady, like every other": {claim: used(pending, hour, fixture.WasBound), runtime: idle(hour), cause: ExpiredPending, failed: never},
 	}
 	for name, tt := range tests {
 		t.Run(name, tt.check)
@@ -105,21 +102,21 @@ func TestExpire_Released(t *testing.T) {
 		hour, tick                     = time.Hour, time.Microsecond
 	)
 	tests := map[string]expiryCase{
-		"releaseAt is now: deleted":                              {claim: used(bound, 0, releaseAt(0)), cause: ExpiredRelease},
-		"a microsecond before releaseAt: kept":                   {claim: used(bound, 0, releaseAt(tick)), after: tick},
-		"releaseAt is past: deleted":                             {claim: used(bound, 0, releaseAt(-hour)), cause: ExpiredRelease},
-		"dropped back to Pending: deleted like a Bound one":      {claim: used(pending, 0, wasBound, releaseAt(0)), cause: ExpiredRelease},
-		"Queued, which should not be marked: deleted":            {claim: used(queued, 0, releaseAt(0)), cause: ExpiredRelease},
-		"Failed since: left to the reaper":                       {claim: used(failed, 0, releaseAt(-hour)), after: 30 * time.Minute},
-		"Failed since, and stale: reaped, not released":          {claim: used(failed, hour, releaseAt(-hour)), cause: ExpiredFailed},
-		"never used: released all the same":                      {claim: used(bound, 0, releaseAt(0), neverUsed), cause: ExpiredRelease},
-		"never used, a microsecond before: kept":                 {claim: used(bound, 0, releaseAt(tick), neverUsed), after: tick},
-		"release before it is stale: asked again at the release": {claim: used(bound, 0, releaseAt(time.Minute)), after: time.Minute},
-		"stale before the release: asked again when it is stale": {claim: used(bound, 29*time.Minute, releaseAt(5*time.Minute)), after: time.Minute},
-		"within its grace, and idle for too long: still reaped":  {claim: used(bound, hour, releaseAt(time.Minute)), cause: ExpiredIdle},
-		"released and idle at once: the release is told":         {claim: used(bound, hour, releaseAt(0)), cause: ExpiredRelease},
-		"terminating: nothing more is due":                       {claim: used(bound, 0, releaseAt(-hour), terminating)},
-		"an enrolment: no release":                               {claim: used(bound, 0, releaseAt(-hour), enrolling)},
+		"releaseAt is now: deleted":                              {claim: used(bound, 0, fixture.ReleaseAt(0)), cause: ExpiredRelease},
+		"a microsecond before releaseAt: kept":                   {claim: used(bound, 0, fixture.ReleaseAt(tick)), after: tick},
+		"releaseAt is past: deleted":                             {claim: used(bound, 0, fixture.ReleaseAt(-hour)), cause: ExpiredRelease},
+		"dropped back to Pending: deleted like a Bound one":      {claim: used(pending, 0, fixture.WasBound, fixture.ReleaseAt(0)), cause: ExpiredRelease},
+		"Queued, which should not be marked: deleted":            {claim: used(queued, 0, fixture.ReleaseAt(0)), cause: ExpiredRelease},
+		"Failed since: left to the reaper":                       {claim: used(failed, 0, fixture.ReleaseAt(-hour)), after: 30 * time.Minute},
+		"Failed since, and stale: reaped, not released":          {claim: used(failed, hour, fixture.ReleaseAt(-hour)), cause: ExpiredFailed},
+		"never used: released all the same":                      {claim: used(bound, 0, fixture.ReleaseAt(0), fixture.NeverUsed), cause: ExpiredRelease},
+		"never used, a microsecond before: kept":                 {claim: used(bound, 0, fixture.ReleaseAt(tick), fixture.NeverUsed), after: tick},
+		"release before it is stale: asked again at the release": {claim: used(bound, 0, fixture.ReleaseAt(time.Minute)), after: time.Minute},
+		"stale before the release: asked again when it is stale": {claim: used(bound, 29*time.Minute, fixture.ReleaseAt(5*time.Minute)), after: time.Minute},
+		"within its grace, and idle for too long: still reaped":  {claim: used(bound, hour, fixture.ReleaseAt(time.Minute)), cause: ExpiredIdle},
+		"released and idle at once: the release is told":         {claim: used(bound, hour, fixture.ReleaseAt(0)), cause: ExpiredRelease},
+		"terminating: nothing more is due":                       {claim: used(bound, 0, fixture.ReleaseAt(-hour), fixture.Terminating)},
+		"an enrolment: no release":                               {claim: used(bound, 0, fixture.ReleaseAt(-hour), enrolling)},
 	}
 	for name, tt := range tests {
 		t.Run(name, tt.check)
@@ -148,7 +145,7 @@ func TestExpire_FailedQuotesWhatItWaitedFor(t *testing.T) {
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
-			expiry, _ := Expire(tt.claim, nil, now)
+			expiry, _ := Expire(tt.claim, nil, fixture.Now)
 			require.NotNil(t, expiry.Failed)
 			for _, words := range tt.want {
 				assert.Contains(t, expiry.Failed.Message, words)

@@ -40,7 +40,7 @@ func GroupOf(session []*v1alpha1.SandboxClaim) (g Group) {
 	return g
 }
 
-func (g Group) uid() types.UID {
+func (g Group) Uid() types.UID {
 	var uids []string
 	for _, member := range g {
 		uids = append(uids, string(member.UID))
@@ -49,9 +49,9 @@ func (g Group) uid() types.UID {
 	return types.UID(NameDigits(groupUIDDigits, uids...))
 }
 
-// missing returns the members that have no claim, or only one of an earlier group.
-func (g Group) missing(of *v1alpha1.SandboxGroup) (names []string) {
-	uid := g.uid()
+// Missing returns the members that have no claim, or only one of an earlier group.
+func (g Group) Missing(of *v1alpha1.SandboxGroup) (names []string) {
+	uid := g.Uid()
 	for _, member := range of.Members {
 		if !slices.ContainsFunc(g, func(claim *v1alpha1.SandboxClaim) bool {
 			return groups.NameOf(claim) == member.Name && cmp.Or(claim.Status.GroupUID, uid) == uid
@@ -65,7 +65,7 @@ func (g Group) missing(of *v1alpha1.SandboxGroup) (names []string) {
 // Refusal returns why a new claim with settings.group cannot become a member; an empty reason if it can.
 func (g Group) Refusal(claim *v1alpha1.SandboxClaim,
 	runtime *omniav1alpha1.AgentRuntime) (metav1.StatusReason, string) {
-	if why := groupTooLarge(claim.Group(), runtime); why != "" {
+	if why := GroupTooLarge(claim.Group(), runtime); why != "" {
 		return v1alpha1.StatusReasonSettingNotPermitted, why
 	}
 	for _, other := range g {
@@ -88,8 +88,8 @@ func mayRelay(relay, isolated *v1alpha1.SandboxClaim) string {
 		"give every member requireNoEgress or noNetwork", groups.NameOf(isolated), groups.NameOf(relay))
 }
 
-// groupTooLarge returns why a group can never be admitted; empty if it can.
-func groupTooLarge(group *v1alpha1.SandboxGroup, runtime *omniav1alpha1.AgentRuntime) string {
+// GroupTooLarge returns why a group can never be admitted; empty if it can.
+func GroupTooLarge(group *v1alpha1.SandboxGroup, runtime *omniav1alpha1.AgentRuntime) string {
 	name, limit := LimitConcurrent, runtime.MaxConcurrent()
 	if runtime.MaxPerSession() < limit {
 		name, limit = LimitPerSession, runtime.MaxPerSession()
@@ -99,18 +99,6 @@ func groupTooLarge(group *v1alpha1.SandboxGroup, runtime *omniav1alpha1.AgentRun
 	}
 	return fmt.Sprintf("settings.group has %d members, but the AgentRuntime's spec.sandbox.%s is %d: "+
 		"raise that, or use a smaller group", len(group.Members), name, limit)
-}
-
-// groupNotPermitted is the part of notPermitted that concerns settings.group.
-func groupNotPermitted(name string, class *v1alpha1.SandboxClassSpec) string {
-	switch {
-	case class.AllowedSettings == nil || !class.AllowedSettings.Groups:
-		return fmt.Sprintf("class %s does not permit groups: set its allowedSettings.groups, "+
-			"or run kubectl sandbox init with --groups", name)
-	case class.SuspendIdle:
-		return fmt.Sprintf("class %s has suspendIdle, and a group cannot be suspended: use a class without it", name)
-	}
-	return ""
 }
 
 // blockingReasons are those of a member that may be waiting for what a member of another group holds.
@@ -124,7 +112,7 @@ func (g Group) Expire(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, runtime
 	if _, live := StateOf(claim); !live || claim.Status.GroupUID == "" {
 		return Expire(claim, runtime, now)
 	}
-	if claim.Status.GroupUID != g.uid() {
+	if claim.Status.GroupUID != g.Uid() {
 		return Expiry{Delete: true, Cause: ExpiredGroup}, 0
 	}
 	expiry, after := Expire(g.withSharedUse(claim), runtime, now)
@@ -134,7 +122,7 @@ func (g Group) Expire(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, runtime
 	}
 	jitter := time.Duration(crc32.ChecksumIEEE([]byte(claim.Status.GroupUID))) * time.Second % groupPatience
 	if left := s.CreationTimestamp.Add(groupPatience + jitter).Sub(now); left > 0 {
-		return expiry, sooner(after, left)
+		return expiry, Sooner(after, left)
 	}
 	return Expiry{Delete: true, Cause: ExpiredUnfit}, 0
 }

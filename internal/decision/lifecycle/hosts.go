@@ -33,7 +33,7 @@ func HostsRefusal(class *v1alpha1.SandboxClassSpec, settings v1alpha1.SandboxSet
 		return "a list of hosts needs a class with toolServer: add toolServer: {} to the class"
 	case settings.NoNetwork && len(list.Allow) > 0:
 		return "a sandbox that is created without network can reach no hosts: create it with a list of hosts instead"
-	case list.Restricts() && allowsEgress(class) && !settings.NoNetwork:
+	case list.Restricts() && AllowsEgress(class) && !settings.NoNetwork:
 		return bypassMessage(class)
 	}
 	var allowed rules.Set
@@ -77,7 +77,7 @@ func NoteHosts(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) {
 
 func hostsInForce(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) (inForce bool, whyNot string) {
 	switch {
-	case claim.Hosts().Restricts() && allowsEgress(&s.Spec.Class): // the Sandbox was replaced while the list was set
+	case claim.Hosts().Restricts() && AllowsEgress(&s.Spec.Class): // the Sandbox was replaced while the list was set
 		return false, bypassMessage(&s.Spec.Class)
 	case claim.Status.Hosts == nil, s.Spec.Egress == nil, s.AtRest() && claim.Status.Phase != v1alpha1.PhaseBound:
 		return true, ""
@@ -85,4 +85,9 @@ func hostsInForce(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) (inForce bo
 		return false, ""
 	}
 	return s.Status.Hosts.InForce, s.Status.Hosts.Message
+}
+
+// AllowsEgress reports whether a class allows DNS or a Service.
+func AllowsEgress(class *v1alpha1.SandboxClassSpec) bool {
+	return class.Egress != nil && (class.Egress.DNS || len(class.Egress.AllowedServices) > 0)
 }

@@ -40,12 +40,6 @@ func TestHostsRefusal_NamesWhatCannotBeHonoured(t *testing.T) {
 	assert.Contains(t, refusal(withHosts("*")), "toolServer")
 }
 
-func TestWithSettings_AClassThatGainsDNSLater_DoesNotBypassAList(t *testing.T) {
-	class := &v1alpha1.SandboxClassSpec{Egress: &v1alpha1.Egress{DNS: true}}
-	assert.Nil(t, WithSettings(class, withHosts()).Egress)
-	assert.NotNil(t, WithSettings(class, withHosts("*")).Egress)
-}
-
 func TestHosts_AClaimIsBoundOnlyOnceItsOwnListIsInForce(t *testing.T) {
 	for name, tt := range map[string]struct {
 		ofSandbox *v1alpha1.HostsStatus

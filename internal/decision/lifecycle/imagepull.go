@@ -42,12 +42,12 @@ func PullIsRateLimited(message string) bool { return mentions(message, pullRateL
 // as any other does.
 func FollowFor(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) Verdict {
 	if awaitsRestore(claim, s) {
-		return pending(v1alpha1.ReasonRestoring, restoringMessage)
+		return Pending(v1alpha1.ReasonRestoring, restoringMessage)
 	}
 	verdict := Follow(s)
 	serves := claim.Status.Phase == v1alpha1.PhaseBound && claim.Status.SandboxName == s.Name
 	if inForce, whyNot := hostsInForce(claim, s); verdict.Phase == v1alpha1.PhaseBound && !serves && !inForce {
-		return pending(v1alpha1.ReasonWaitingForEgressProxy, HostsUnconfirmed(whyNot).message)
+		return Pending(v1alpha1.ReasonWaitingForEgressProxy, HostsUnconfirmed(whyNot).message)
 	}
 	if SettingsOf(&claim.Spec).Image == "" || claim.Status.BoundAt != nil {
 		return verdict
@@ -58,7 +58,7 @@ func FollowFor(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) Verdict {
 		verdict.Message += ": its node may still be pulling " + image
 	case verdict.Reason != v1alpha1.ReasonImagePullBackOff, claim.Status.Replaces != "":
 	case classifyPullOf(s, verdict.Message) == pullRefused, imageMissing(s).Reason == v1alpha1.ReasonImageNotFound:
-		return failed(v1alpha1.ReasonImageNotFound, verdict.Message)
+		return Failed(v1alpha1.ReasonImageNotFound, verdict.Message)
 	}
 	return verdict
 }

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/internal/fixture"
 )
 
 const (
@@ -20,7 +21,7 @@ const (
 // pulling returns a new claim that has asked for an image, and its Sandbox, whose pod waits with the kubelet's message.
 func pulling(message string) (*v1alpha1.SandboxClaim, *v1alpha1.Sandbox) {
 	claim := &v1alpha1.SandboxClaim{}
-	claim.Spec.Settings = &settings{Image: requestedImage}
+	claim.Spec.Settings = &fixture.Settings{Image: requestedImage}
 	s := &v1alpha1.Sandbox{}
 	s.Spec.Class.Image = requestedImage
 	s.Status.PodName = "pod"

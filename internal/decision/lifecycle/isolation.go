@@ -30,7 +30,7 @@ func EgressResolved(asks bool, faults []EgressFault) (metav1.Condition, bool) {
 		for _, fault := range faults {
 			messages = append(messages, fault.Message)
 		}
-		condition.Status, condition.Reason, condition.Message = metav1.ConditionFalse, faults[0].Reason, clipped(strings.Join(messages, "; "))
+		condition.Status, condition.Reason, condition.Message = metav1.ConditionFalse, faults[0].Reason, ClipMessage(strings.Join(messages, "; "))
 	}
 	return condition, asks
 }
@@ -50,6 +50,6 @@ func IsolationWeakened(others []Widening) (metav1.Condition, bool) {
 		policies = append(policies, fmt.Sprintf("%s (%s)", other.Policy, direction))
 	}
 	return metav1.Condition{Type: v1alpha1.ConditionIsolationWeakened, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonPolicyAllowsMore,
-		Message: clipped("other NetworkPolicies of this namespace allow the sandbox more than its class does: " + strings.Join(policies, ", ") +
+		Message: ClipMessage("other NetworkPolicies of this namespace allow the sandbox more than its class does: " + strings.Join(policies, ", ") +
 			": restrict them, or change their podSelector so that they select no sandboxes")}, len(others) > 0
 }

@@ -38,5 +38,5 @@ func TestIsolationWeakened(t *testing.T) {
 		many = append(many, Widening{Policy: fmt.Sprintf("policy-%d", i), Egress: true})
 	}
 	told, _ = IsolationWeakened(many)
-	assert.LessOrEqual(t, len(told.Message), maxMessageLength+len("…"))
+	assert.LessOrEqual(t, len(told.Message), MaxMessageLength+len("…"))
 }

@@ -29,7 +29,7 @@ func Release(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime, 
 	case claim.Status.ReleaseAt != nil:
 		return Released{At: claim.Status.ReleaseAt}
 	}
-	return Released{At: &metav1.MicroTime{Time: now.Add(releaseGrace(claim, runtime)).Truncate(time.Microsecond)}} // as precise as it is stored
+	return Released{At: &metav1.MicroTime{Time: now.Add(ReleaseGrace(claim, runtime)).Truncate(time.Microsecond)}} // as precise as it is stored
 }
 
 // WithoutGrace turns a scheduled release into one that is due now, and cannot be cancelled.
@@ -40,7 +40,7 @@ func (r Released) WithoutGrace(now time.Time) Released {
 	return Released{At: &StopAt(now, false).At, Now: true}
 }
 
-func releaseGrace(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime) time.Duration {
+func ReleaseGrace(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime) time.Duration {
 	if MountsAnything(&claim.Spec) {
 		return runtime.MountReleaseGrace()
 	}

@@ -46,15 +46,15 @@ func NotRestorable(snapshot *v1alpha1.SandboxSnapshot, spec *v1alpha1.SandboxSpe
 	case class.FullRoot != snapshot.Spec.FullRoot:
 		return fmt.Sprintf("the snapshot was taken with fullRoot: %t, and class %s has fullRoot: %t: use a class like "+
 			"its origin's, or take a new snapshot", snapshot.Spec.FullRoot, name, class.FullRoot)
-	case userOf(class) != snapshot.Spec.User:
+	case UserOf(class) != snapshot.Spec.User:
 		return fmt.Sprintf("the snapshot was taken with the user %s, and class %s has the user %s: use a class like "+
-			"its origin's, or take a new snapshot", snapshot.Spec.User, name, userOf(class))
+			"its origin's, or take a new snapshot", snapshot.Spec.User, name, UserOf(class))
 	}
 	return ""
 }
 
-// userOf identifies the user who owns the files of a class's sandboxes. With full root, the image may decide the ID.
-func userOf(class *v1alpha1.SandboxClassSpec) string {
+// UserOf identifies the user who owns the files of a class's sandboxes. With full root, the image may decide the ID.
+func UserOf(class *v1alpha1.SandboxClassSpec) string {
 	uid := ptr.Deref(class.User, v1alpha1.ClassUser{}).UID
 	switch {
 	case !class.FullRoot:

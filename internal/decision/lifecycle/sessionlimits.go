@@ -35,8 +35,8 @@ const (
 	LimitConcurrent Limit = "maxConcurrent" // of the runtime. Acquires wait for it, and are refused for the two others
 )
 
-// queuedReasons has the Ready condition's reason of a Queued claim, by the limit that it waits for.
-var queuedReasons = map[Limit]string{
+// QueuedReasons has the Ready condition's reason of a Queued claim, by the limit that it waits for.
+var QueuedReasons = map[Limit]string{
 	LimitConcurrent: v1alpha1.ReasonCeilingReached,
 	LimitPerSession: v1alpha1.ReasonSessionLimit,
 	LimitInstances:  v1alpha1.ReasonInstanceLimit,
@@ -44,7 +44,7 @@ var queuedReasons = map[Limit]string{
 
 // LimitOf is the limit that a claim with this reason is Queued for.
 func LimitOf(reason string) Limit {
-	for limit, queued := range queuedReasons {
+	for limit, queued := range QueuedReasons {
 		if queued == reason {
 			return limit
 		}
@@ -69,8 +69,8 @@ func SandboxOf(handle string) string {
 	return name
 }
 
-// sessions counts the claims of each session of a runtime.
-type sessions struct {
+// SessionCounts counts the claims of each session of a runtime.
+type SessionCounts struct {
 	perSession int32
 	claims     map[string]int32
 	instances  map[instance]int32
@@ -79,21 +79,21 @@ type sessions struct {
 // instance is a sandbox in a session: what maxInstances is counted for.
 type instance struct{ session, sandbox string }
 
-func newSessions(perSession int32, claims int) *sessions {
-	return &sessions{perSession: perSession, claims: make(map[string]int32, claims), instances: make(map[instance]int32, claims)}
+func NewSessionCounts(perSession int32, claims int) *SessionCounts {
+	return &SessionCounts{perSession: perSession, claims: make(map[string]int32, claims), instances: make(map[instance]int32, claims)}
 }
 
 func instanceOf(claim *v1alpha1.SandboxClaim) instance {
 	return instance{claim.Spec.SessionID, SandboxOf(claim.Spec.Handle)}
 }
 
-// fullFor is the limit that leaves the claim's session no room for it. For a claim without maxInstances, there is no such limit.
-func (s *sessions) fullFor(claim *v1alpha1.SandboxClaim) Limit {
+// FullFor is the limit that leaves the claim's session no room for it. For a claim without maxInstances, there is no such limit.
+func (s *SessionCounts) FullFor(claim *v1alpha1.SandboxClaim) Limit {
 	use := SessionUse{Claims: s.claims[claim.Spec.SessionID], Instances: s.instances[instanceOf(claim)]}
 	return FullLimit(use, SessionLimits{PerSession: s.perSession, Instances: ptr.Deref(claim.Spec.MaxInstances, math.MaxInt32)})
 }
 
-func (s *sessions) add(claim *v1alpha1.SandboxClaim) {
+func (s *SessionCounts) Add(claim *v1alpha1.SandboxClaim) {
 	s.claims[claim.Spec.SessionID]++
 	s.instances[instanceOf(claim)]++
 }

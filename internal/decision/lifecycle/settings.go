@@ -12,8 +12,7 @@ import (
 
 // A claim stores its settings as one value, spec.settings, so a new setting needs no code in this file. The settings
 // that are named here have older fields of their own. Those take precedence, because claims that were written by hand
-// or by an earlier release have nothing else. A replica of an earlier release drops spec.settings when it writes a claim,
-// so a setting that is only there needs all replicas upgraded.
+// or by an earlier release have nothing else.
 
 // SetSettings stores the settings in a new claim. It leaves two to its caller: variables are sealed into the status,
 // and spec.publicPreviews depends on the class.
@@ -21,7 +20,6 @@ func SetSettings(claim *v1alpha1.SandboxClaimSpec, settings v1alpha1.SandboxSett
 	claim.Metadata = settings.Metadata
 	claim.SuspendAtEnd = settings.SuspendAtEnd
 	claim.AutoResume = settings.AutoResume
-	// A leader of an earlier release ignores noNetwork. It then fails the claim instead of giving it a network.
 	claim.RequireNoEgress = settings.RequireNoEgress || settings.NoNetwork
 
 	settings.Variables = nil

@@ -106,3 +106,6 @@ func CopyIsolationTo(conditions *[]metav1.Condition, generation int64, s *v1alph
 		apimeta.SetStatusCondition(conditions, copied)
 	}
 }
+
+// Admitted says whether a claim was given a sandbox. The limits of its session no longer apply to it, even if its Sandbox is replaced.
+func Admitted(claim *v1alpha1.SandboxClaim) bool { return claim.Status.SandboxName != "" }

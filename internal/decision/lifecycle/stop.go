@@ -29,7 +29,7 @@ func StopAt(now time.Time, suspend bool) *v1alpha1.Stop {
 
 // CanSuspend reports whether a Sandbox keeps any files when it is suspended.
 func CanSuspend(spec *v1alpha1.SandboxSpec) bool {
-	return hasWorkspace(&spec.Class) || spec.Class.Snapshots && spec.Group == nil && SnapshotRefusal(spec) == ""
+	return HasWorkspace(&spec.Class) || spec.Class.Snapshots && spec.Group == nil && SnapshotRefusal(spec) == ""
 }
 
 // SuspensionRefusal returns why a Sandbox cannot be suspended; empty if it can.

@@ -64,7 +64,7 @@ func TestResume_ThatNoCallerWasGiven_EndsInASuspension(t *testing.T) {
 	start := time.Unix(1000, 0)
 	claim, sleep := usedAtStart(start)
 	now := metav1.MicroTime{Time: start}
-	SetStatus(claim, suspended(""), now)
+	SetStatus(claim, SuspendedVerdict(""), now)
 	require.True(t, Wake(claim, start))
 	SetStatus(claim, Verdict{Phase: v1alpha1.PhaseBound}, now)
 

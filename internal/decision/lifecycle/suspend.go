@@ -43,7 +43,7 @@ func isPendingFor(claim *v1alpha1.SandboxClaim, reason string) bool {
 	return claim.Status.Phase == v1alpha1.PhasePending && v1alpha1.ReadyCondition(claim.Status.Conditions).Reason == reason
 }
 
-func wasWoken(claim *v1alpha1.SandboxClaim) bool { return claim.Status.WokenAt != nil }
+func WasWoken(claim *v1alpha1.SandboxClaim) bool { return claim.Status.WokenAt != nil }
 
 // AskedAt is the time by which a claim waits for a place; zero if it has none.
 func AskedAt(claim *v1alpha1.SandboxClaim) time.Time {
@@ -52,7 +52,7 @@ func AskedAt(claim *v1alpha1.SandboxClaim) time.Time {
 
 // WaitsToWake says whether a claim that slept was acquired, and has no place yet.
 func WaitsToWake(claim *v1alpha1.SandboxClaim) bool {
-	return Resuming(claim) || WaitsForPlace(claim) && wasWoken(claim)
+	return Resuming(claim) || WaitsForCapacity(claim) && WasWoken(claim)
 }
 
 // Wake marks a claim as asked for if it sleeps, and says whether it did.
@@ -64,14 +64,14 @@ func Wake(claim *v1alpha1.SandboxClaim, now time.Time) bool {
 	claim.Status.AwaitingCaller = true
 	claim.Status.RetainedUntil = nil
 	apimeta.RemoveStatusCondition(&claim.Status.Conditions, v1alpha1.ConditionResumeFailed)
-	SetStatus(claim, pending(v1alpha1.ReasonResuming, "the sandbox was suspended, and gets a new pod once its earlier one has ended"), *claim.Status.WokenAt)
+	SetStatus(claim, Pending(v1alpha1.ReasonResuming, "the sandbox was suspended, and gets a new pod once its earlier one has ended"), *claim.Status.WokenAt)
 	return true
 }
 
 const requestedSuspension = "its caller requested the suspension"
 
-func suspended(why string) Verdict {
-	return pending(v1alpha1.ReasonSuspended, "the sandbox is suspended, and the next acquire resumes it with its files: "+why)
+func SuspendedVerdict(why string) Verdict {
+	return Pending(v1alpha1.ReasonSuspended, "the sandbox is suspended, and the next acquire resumes it with its files: "+why)
 }
 
 // Follows says whether a claim's status is copied from its Sandbox. From its suspension until it has a place again, it is not.
@@ -132,24 +132,24 @@ func (s Sleep) expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.Agent
 	case expiry.Cause == ExpiredRelease, expiry.Cause == ExpiredStopped, expiry.Cause == ExpiredUnsaved:
 	case claim.DeletionTimestamp != nil, claim.Status.BoundAt == nil, !maySleep(s.Sandbox):
 	case isPendingFor(claim, v1alpha1.ReasonResumeFailed):
-		return Expiry{Suspend: ptr.To(suspended("its last resume has failed: " + ResumeFailure(claim)))}, 0
+		return Expiry{Suspend: ptr.To(SuspendedVerdict("its last resume has failed: " + ResumeFailure(claim)))}, 0
 	case Suspending(claim):
-		return Expiry{Suspend: ptr.To(suspended(requestedSuspension))}, 0
+		return Expiry{Suspend: ptr.To(SuspendedVerdict(requestedSuspension))}, 0
 	case expiry.Stop != nil:
-		expiry.Stop.Suspend = suspendsAtEnd(claim) || wasWoken(claim) && claim.Status.Phase != v1alpha1.PhaseBound
+		expiry.Stop.Suspend = suspendsAtEnd(claim) || WasWoken(claim) && claim.Status.Phase != v1alpha1.PhaseBound
 	case Asleep(claim) && claim.Status.LastUsedAt != nil:
 		end := s.Retention.after(claim.Status.LastUsedAt.Time)
 		if left := end.Sub(now); left > 0 {
 			return Expiry{}, min(cmp.Or(after, left), left)
 		}
-		return Expiry{Delete: true, Cause: ExpiredAsleep, retainedUntil: end}, 0
-	case !s.Sandbox.Spec.Class.SuspendIdle && !suspendsAtEnd(claim) && (expiry.Cause == ExpiredIdle || !wasWoken(claim)):
+		return Expiry{Delete: true, Cause: ExpiredAsleep, RetainedUntil: end}, 0
+	case !s.Sandbox.Spec.Class.SuspendIdle && !suspendsAtEnd(claim) && (expiry.Cause == ExpiredIdle || !WasWoken(claim)):
 	case expiry.Cause == ExpiredIdle:
-		return Expiry{Suspend: ptr.To(suspended(fmt.Sprintf("nobody used it for %s", runtime.IdleTimeout())))}, 0
+		return Expiry{Suspend: ptr.To(SuspendedVerdict(fmt.Sprintf("nobody used it for %s", runtime.IdleTimeout())))}, 0
 	case expiry.Failed != nil:
-		return Expiry{Suspend: ptr.To(suspended(expiry.Failed.Message))}, 0
+		return Expiry{Suspend: ptr.To(SuspendedVerdict(expiry.Failed.Message))}, 0
 	case s.Abandoned:
-		return Expiry{Suspend: ptr.To(suspended("its last caller stopped waiting for capacity"))}, 0
+		return Expiry{Suspend: ptr.To(SuspendedVerdict("its last caller stopped waiting for capacity"))}, 0
 	}
 	return expiry, after
 }
@@ -160,21 +160,8 @@ func suspendsAtEnd(claim *v1alpha1.SandboxClaim) bool {
 	return claim.Spec.SuspendAtEnd || claim.Status.AwaitingCaller
 }
 
-// wake decides about a claim whose Sandbox is at rest, and is asked for. It never fails the claim, because the files would end with it.
-func (p Places) wake(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, free *stock, room int) Placement {
-	if p.Runtime == nil || !p.Runtime.SandboxesEnabled() {
-		return Placement{Claim: claim, Verdict: suspended("first set spec.sandbox.enabled of its AgentRuntime to true")}
-	}
-	if placement, moved := move(claim, s, free); moved {
-		return placement
-	}
-	if room <= 0 {
-		return Placement{Claim: claim, Verdict: waitsFor(LimitConcurrent, claim, p.Runtime)}
-	}
-	return Placement{Claim: claim, Verdict: creating(), Sandbox: s, Wake: true}
-}
-
-// wantsPlace says whether a claim needs a place for the Sandbox that it has.
-func wantsPlace(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) bool {
-	return s.AtRest() && s.DeletionTimestamp == nil && !Asleep(claim)
+// WaitsForCapacity says whether a claim is Queued because its runtime's maxConcurrent is full.
+func WaitsForCapacity(claim *v1alpha1.SandboxClaim) bool {
+	return claim.Status.Phase == v1alpha1.PhaseQueued && claim.DeletionTimestamp == nil &&
+		v1alpha1.ReadyCondition(claim.Status.Conditions).Reason == v1alpha1.ReasonCeilingReached
 }

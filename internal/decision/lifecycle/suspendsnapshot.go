@@ -68,7 +68,7 @@ func messageOf(claim *v1alpha1.SandboxClaim, condition string) string {
 
 func setWarning(claim *v1alpha1.SandboxClaim, condition, reason, message string, now time.Time) {
 	apimeta.SetStatusCondition(&claim.Status.Conditions, metav1.Condition{
-		Type: condition, Status: metav1.ConditionTrue, Reason: reason, Message: clipped(message),
+		Type: condition, Status: metav1.ConditionTrue, Reason: reason, Message: ClipMessage(message),
 		ObservedGeneration: claim.Generation, LastTransitionTime: metav1.Time{Time: now},
 	})
 }
@@ -108,7 +108,7 @@ func SuspensionSnapshotID(claim *v1alpha1.SandboxClaim) string {
 		return ""
 	}
 	number, attempt := strconv.FormatInt(SuspensionNumber(claim), 10), strconv.Itoa(int(claim.Status.Suspension.Failures))
-	return v1alpha1.SnapshotIDPrefix + NameDigits(snapshotIDDigits, "suspension", string(claim.UID), number, attempt)
+	return v1alpha1.SnapshotIDPrefix + NameDigits(SnapshotIDDigits, "suspension", string(claim.UID), number, attempt)
 }
 
 // SnapshotsNeededBy returns the object names of the snapshots whose archives a claim keeps.
@@ -157,7 +157,7 @@ func (f SuspensionFacts) Advance(claim *v1alpha1.SandboxClaim) (*v1alpha1.Sandbo
 		claim.Status.SnapshotRef = ReferenceTo(taken)
 		f.commit(claim)
 	case !suspension.Due && loss != nil && loss.Reason != v1alpha1.ReasonSuspended && loss.At.After(suspension.At.Time):
-		f.fail(claim, v1alpha1.ReasonOriginLost, lostFiles(loss))
+		f.fail(claim, v1alpha1.ReasonOriginLost, LostFiles(loss))
 	case !hasUnsavedFiles(claim, f.Sandbox):
 		f.commit(claim)
 	case taken == nil:
@@ -179,7 +179,7 @@ func (f SuspensionFacts) commit(claim *v1alpha1.SandboxClaim) {
 	if claim.Status.Suspension.Due {
 		why = "nobody used it, or it reached its endAt"
 	}
-	SetStatus(claim, suspended(why), metav1.MicroTime{Time: f.Now})
+	SetStatus(claim, SuspendedVerdict(why), metav1.MicroTime{Time: f.Now})
 }
 
 // fail ends the current attempt, and schedules the next one if there is any.

@@ -3,7 +3,6 @@ package lifecycle
 import (
 	"strings"
 
-	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
@@ -14,32 +13,32 @@ type Verdict struct {
 	Addresses       map[string]string // only while the claim is Bound
 }
 
-// maxMessageLength is for messages of webhooks, the kubelet and others, which may quote whole objects.
-const maxMessageLength = 2048
+// MaxMessageLength is for messages of webhooks, the kubelet and others, which may quote whole objects.
+const MaxMessageLength = 2048
 
-func failed(reason, message string) Verdict {
-	return Verdict{Phase: v1alpha1.PhaseFailed, Reason: reason, Message: clipped(message)}
+func Failed(reason, message string) Verdict {
+	return Verdict{Phase: v1alpha1.PhaseFailed, Reason: reason, Message: ClipMessage(message)}
 }
 
-func pending(reason, message string) Verdict {
-	return Verdict{Phase: v1alpha1.PhasePending, Reason: reason, Message: clipped(message)}
+func Pending(reason, message string) Verdict {
+	return Verdict{Phase: v1alpha1.PhasePending, Reason: reason, Message: ClipMessage(message)}
 }
 
 // CreatingMessage is the Ready condition's message with the reason Creating, for a new sandbox and for one whose pod is replaced.
 const CreatingMessage = "the sandbox's objects, or its pod, are being created"
 
-func creating() Verdict { return pending(v1alpha1.ReasonCreating, CreatingMessage) }
+func Creating() Verdict { return Pending(v1alpha1.ReasonCreating, CreatingMessage) }
 
 // NotCreated is the verdict on an admitted claim if the API server refuses to create its Sandbox for now.
 func NotCreated(refusal error) Verdict {
-	return pending(v1alpha1.ReasonPodRefused, "the Sandbox cannot be created: "+refusal.Error())
+	return Pending(v1alpha1.ReasonPodRefused, "the Sandbox cannot be created: "+refusal.Error())
 }
 
-func queued(reason, message string) Verdict {
-	return Verdict{Phase: v1alpha1.PhaseQueued, Reason: reason, Message: clipped(message)}
+func Queued(reason, message string) Verdict {
+	return Verdict{Phase: v1alpha1.PhaseQueued, Reason: reason, Message: ClipMessage(message)}
 }
 
-func clipped(message string) string { return Clip(message, maxMessageLength) }
+func ClipMessage(message string) string { return Clip(message, MaxMessageLength) }
 
 // Clip shortens a text to at most this many bytes, and ends it with … if it was longer.
 func Clip(text string, longest int) string {
@@ -53,11 +52,4 @@ func Clip(text string, longest int) string {
 // Terminal says whether a claim stays in this phase until it is deleted.
 func Terminal(phase v1alpha1.Phase) bool {
 	return phase == v1alpha1.PhaseFailed || phase == v1alpha1.PhaseCompleted
-}
-
-// Admission is what Refuse decides on.
-type Admission struct {
-	Claim   *v1alpha1.SandboxClaim
-	Runtime *omniav1alpha1.AgentRuntime // nil if there is none
-	Class   *v1alpha1.SandboxClassSpec  // nil if there is none
 }

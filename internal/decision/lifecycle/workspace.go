@@ -14,29 +14,29 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 )
 
-func hasWorkspace(class *v1alpha1.SandboxClassSpec) bool {
+func HasWorkspace(class *v1alpha1.SandboxClassSpec) bool {
 	return class.Filesystem != nil && class.Filesystem.Workspace != nil
 }
 
-// offered gives the access that a class gives a mount role; false if it does not declare the role. A class that offers scratch takes session too.
-func offered(class *v1alpha1.SandboxClassSpec, role string) (v1alpha1.MountAccess, bool) {
+// OfferedAccess gives the access that a class gives a mount role; false if it does not declare the role. A class that offers scratch takes session too.
+func OfferedAccess(class *v1alpha1.SandboxClassSpec, role string) (v1alpha1.MountAccess, bool) {
 	for _, mount := range class.Mounts {
-		if mount.Role == roleInClass(role) {
+		if mount.Role == RoleInClass(role) {
 			return mount.Access, true
 		}
 	}
 	return v1alpha1.MountReadWrite, len(class.Mounts) == 0 && !v1alpha1.IsConfiguredRole(role)
 }
 
-func roleInClass(role string) string {
+func RoleInClass(role string) string {
 	if role == v1alpha1.MountRoleSession {
 		return v1alpha1.MountRoleScratch
 	}
 	return role
 }
 
-func permits(class *v1alpha1.SandboxClassSpec, role string) bool {
-	_, permitted := offered(class, role)
+func PermitsMount(class *v1alpha1.SandboxClassSpec, role string) bool {
+	_, permitted := OfferedAccess(class, role)
 	return permitted
 }
 
@@ -87,9 +87,9 @@ func MayBeNested(claim *v1alpha1.SandboxClaim) bool {
 	return claim.Spec.Mounted().Path != "" && claim.Status.Phase == ""
 }
 
-// nested gives the verdict on a new claim whose directory lies inside or around that of another live claim; false if there is none. Of two such claims
+// NestingRefusal gives the verdict on a new claim whose directory lies inside or around that of another live claim; false if there is none. Of two such claims
 // that come at once, both are refused.
-func nested(claim *v1alpha1.SandboxClaim, others []v1alpha1.SandboxClaim) (Verdict, bool) {
+func NestingRefusal(claim *v1alpha1.SandboxClaim, others []v1alpha1.SandboxClaim) (Verdict, bool) {
 	if !MayBeNested(claim) {
 		return Verdict{}, false
 	}
@@ -97,9 +97,14 @@ func nested(claim *v1alpha1.SandboxClaim, others []v1alpha1.SandboxClaim) (Verdi
 	for i := range others {
 		other := &others[i]
 		if Live(other.Status.Phase, other.DeletionTimestamp != nil) && mounts.Nested(own, other.Spec.Mounted().Path) {
-			return failed(v1alpha1.ReasonInvalidMount,
+			return Failed(v1alpha1.ReasonInvalidMount,
 				fmt.Sprintf("%s is inside, or contains, the directory that claim %s mounts: declare it again when that claim has ended", own, other.Name)), true
 		}
 	}
 	return Verdict{}, false
+}
+
+// MountsAnything says whether a claim mounts anything but its own scratch directory.
+func MountsAnything(spec *v1alpha1.SandboxClaimSpec) bool {
+	return spec.Mounted().Role != v1alpha1.MountRoleScratch
 }

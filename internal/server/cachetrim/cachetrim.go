@@ -18,6 +18,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/reuse"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/interned"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/spans"
@@ -169,7 +170,7 @@ func trimVolume(volume *corev1.PersistentVolumeClaim) {
 	if access != "" {
 		volume.Labels = map[string]string{v1alpha1.LabelMount: access}
 	}
-	if access != "" || volume.Name == lifecycle.VolumeName(volume.Namespace) {
+	if access != "" || volume.Name == workspacerules.VolumeName(volume.Namespace) {
 		volume.Spec = corev1.PersistentVolumeClaimSpec{
 			AccessModes: spec.AccessModes, StorageClassName: spec.StorageClassName, VolumeName: spec.VolumeName,
 			VolumeMode: spec.VolumeMode,

@@ -19,6 +19,7 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 )
 
 // ByRuntime indexes claims, Sandboxes and SandboxPools by the name of their AgentRuntime.
@@ -196,7 +197,7 @@ func Refused(err error) bool {
 }
 
 // Projects lists the SandboxProjects of a namespace. It reads live, because a rule holds from the moment it is stored.
-func (c Clusters) Projects(ctx context.Context, namespace string) (lifecycle.Projects, error) {
+func (c Clusters) Projects(ctx context.Context, namespace string) (workspacerules.Projects, error) {
 	var projects v1alpha1.SandboxProjectList
 	if err := c.Own.Live.List(ctx, &projects, client.InNamespace(namespace)); err != nil {
 		return nil, fmt.Errorf("listing the SandboxProjects of namespace %s: %w", namespace, err)

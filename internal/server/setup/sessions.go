@@ -15,7 +15,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/agentsession"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/attest"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/usage"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/broker"
@@ -96,7 +96,7 @@ func (c Clusters) Revocations(ctx context.Context) ([]v1alpha1.AgentRevocation, 
 }
 
 // Setting is what this server adds to the Sandboxes of agents in a namespace.
-func (c Clusters) Setting(namespace string, storage lifecycle.Storage) agentsession.Setting {
+func (c Clusters) Setting(namespace string, storage workspacerules.Storage) agentsession.Setting {
 	return agentsession.Setting{Namespace: namespace, ToolsImage: c.ToolsImage, AttestURL: c.Sessions.AttestPodURL, Limits: c.Workspaces.Limits, Storage: storage}
 }
 

@@ -13,13 +13,14 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/snapshotrules"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/reuse"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 )
 
 // Snapshots has what the server's flags say about snapshots.
 type Snapshots struct {
-	lifecycle.SnapshotLimits
+	snapshotrules.SnapshotLimits
 	// TokenFile has the token that the server shows to the store.
 	TokenFile string
 }

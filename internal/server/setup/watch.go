@@ -20,7 +20,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 )
 
 // Priorities of a request in a controller's queue. They are strict only within a namespace. A Sandbox that is nearly
@@ -62,7 +62,7 @@ const TakenDelay = 250 * time.Millisecond
 func Taken() predicate.TypedPredicate[*v1alpha1.Sandbox] {
 	only := predicate.NewTypedPredicateFuncs(func(*v1alpha1.Sandbox) bool { return false })
 	only.UpdateFunc = func(e event.TypedUpdateEvent[*v1alpha1.Sandbox]) bool {
-		return lifecycle.IsFree(e.ObjectOld) && e.ObjectNew.Spec.ClaimRef != nil && !e.ObjectNew.Unclean()
+		return scheduling.IsFree(e.ObjectOld) && e.ObjectNew.Spec.ClaimRef != nil && !e.ObjectNew.Unclean()
 	}
 	return only
 }

@@ -8,7 +8,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/sandboxspec"
 )
 
 // classInUse is a class in a namespace that has it or refers to it.
@@ -50,7 +50,7 @@ func (d *doctor) classesInUse(ctx context.Context, has func(*v1alpha1.SandboxCla
 	}
 	for _, registry := range registries.Items {
 		for _, declared := range registry.Spec.Sandboxes {
-			if ref := lifecycle.ClassOf(declared); sharedSpecs[ref] != nil {
+			if ref := sandboxspec.ClassOf(declared); sharedSpecs[ref] != nil {
 				add(classInUse{registry.Namespace, ref, sharedSpecs[ref]})
 			}
 		}

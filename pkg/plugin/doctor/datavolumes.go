@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/acquirerules"
 )
 
 // dataVolumes mounts the volumes of each class. A PersistentVolumeClaim belongs to its namespace, so the sandboxes run
@@ -90,7 +90,7 @@ func (t *trial) mount(ctx context.Context, class classInUse, request *v1alpha1.S
 			return passed("it is mounted"), true, nil
 		}
 		status := answer.Status
-		return failed(fmt.Sprintf("%s: %s", class, status.Message), remedy), lifecycle.NeedsFixing(status.Reason), nil
+		return failed(fmt.Sprintf("%s: %s", class, status.Message), remedy), acquirerules.NeedsFixing(status.Reason), nil
 	})
 	if err != nil || claim == "" {
 		return check, err

@@ -15,6 +15,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 )
 
 const (
@@ -101,7 +102,7 @@ func (t *trial) diagnose(ctx context.Context, claim *v1alpha1.SandboxAcquireStat
 	}
 	if why := t.volume.provisionerRefusal(events.Items); why != "" && claim.Reason == v1alpha1.ReasonWaitingForStorage {
 		t.volume.refused = true
-		return failed(lifecycle.Unprovisioned+": "+why, storageRemedy), true, nil
+		return failed(workspacerules.Unprovisioned+": "+why, storageRemedy), true, nil
 	}
 	message := cmp.Or(claim.Message, "no replica of the server has handled the claim")
 	ignored := slices.IndexFunc(events.Items, func(event corev1.Event) bool { return event.Reason == "ExternalProvisioning" })

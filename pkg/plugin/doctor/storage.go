@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 )
 
 const storageRemedy = "Repair the StorageClass or its provisioner, or try another with --storage-class."
@@ -89,7 +89,7 @@ func (t *trial) storage(ctx context.Context) (Check, error) {
 	}
 	err = t.Objects.DeleteAllOf(ctx, &v1alpha1.SandboxClaim{}, client.InNamespace(t.namespace), client.MatchingFields{"spec.sessionID": withVolume})
 	if err == nil {
-		err = t.remove(ctx, &corev1.PersistentVolumeClaim{ObjectMeta: t.meta(lifecycle.VolumeName(t.namespace))})
+		err = t.remove(ctx, &corev1.PersistentVolumeClaim{ObjectMeta: t.meta(workspacerules.VolumeName(t.namespace))})
 	}
 	if err != nil {
 		return Check{}, fmt.Errorf("removing the volume that was refused: %w", err)
@@ -109,11 +109,11 @@ type trialVolume struct {
 // provisionerRefusal returns the provisioner's words if these Events say that it has refused the volume.
 func (v trialVolume) provisionerRefusal(events []corev1.Event) string {
 	others := func(event corev1.Event) bool { return event.InvolvedObject.UID != v.uid }
-	return lifecycle.ProvisionerRefusal(slices.DeleteFunc(slices.Clone(events), others))
+	return workspacerules.ProvisionerRefusal(slices.DeleteFunc(slices.Clone(events), others))
 }
 
 func (t *trial) tryVolume(ctx context.Context, class string, mode corev1.PersistentVolumeAccessMode) (Check, error) {
-	volume := &corev1.PersistentVolumeClaim{ObjectMeta: t.meta(lifecycle.VolumeName(t.namespace)), Spec: corev1.PersistentVolumeClaimSpec{
+	volume := &corev1.PersistentVolumeClaim{ObjectMeta: t.meta(workspacerules.VolumeName(t.namespace)), Spec: corev1.PersistentVolumeClaimSpec{
 		StorageClassName: &class, AccessModes: []corev1.PersistentVolumeAccessMode{mode},
 		// Some kinds of disk cannot be smaller.
 		Resources: corev1.VolumeResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("10Gi")}},

@@ -12,7 +12,8 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/sandboxspec"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
 )
 
@@ -35,7 +36,7 @@ func (c *Checker) ToolRegistry(ctx context.Context,
 	registry, err := c.Neighbours.ToolRegistry(ctx, owner)
 	switch {
 	case apierrors.IsNotFound(err):
-		return nil, refusal.New(v1alpha1.StatusReasonUnknownSandbox, "", "%s", lifecycle.RegistryMissing(owner))
+		return nil, refusal.New(v1alpha1.StatusReasonUnknownSandbox, "", "%s", scheduling.RegistryMissing(owner))
 	case err != nil:
 		return nil, fmt.Errorf("reading the ToolRegistry of AgentRuntime %s/%s: %w", owner.Namespace, owner.Name, err)
 	case registry.Invalid != "":
@@ -60,7 +61,7 @@ func OnlySandbox(registry *omniav1alpha1.ToolRegistry) (string, error) {
 
 // ClassOf is lifecycle.ClassOf with the internal type, which validation takes.
 func ClassOf(declared omniav1alpha1.RegistrySandbox) sandbox.ClassReference {
-	ref := lifecycle.ClassOf(declared)
+	ref := sandboxspec.ClassOf(declared)
 	return sandbox.ClassReference{Name: ref.Name, Kind: sandbox.ClassKind(ref.Kind)}
 }
 

@@ -18,7 +18,8 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/acquirerules"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 )
 
@@ -30,7 +31,7 @@ func waitingClaims(w *world) int {
 func TestAcquire_TooManyClaimsWait_IsRefusedUntilOneGetsASandbox(t *testing.T) {
 	w := newWorld(t, 10)
 	w.runtimes["my-agent"].Spec.Sandbox.MaxConcurrent = ptrTo[int32](1)
-	most := lifecycle.MaxWaiting(w.runtimes["my-agent"])
+	most := scheduling.MaxWaiting(w.runtimes["my-agent"])
 	require.Equal(t, 101, most)
 	for i := range most {
 		_, err := w.acquire(w.agent(), anyClaim, acquireOf(fmt.Sprintf("s%d", i), "shell/default", 0))
@@ -82,7 +83,7 @@ func TestAcquireWithoutWaiting_NobodyAsksAgain_TheLeaseRunsOut(t *testing.T) {
 	require.NoError(t, err)
 	claim := w.get(name)
 	require.NotNil(t, claim.Status.Wait)
-	due, after := lifecycle.Withdraw(sandboxclaim.Versioned(claim), w.clock.Now(), w.clock.Now())
+	due, after := acquirerules.Withdraw(sandboxclaim.Versioned(claim), w.clock.Now(), w.clock.Now())
 	assert.False(t, due)
 	assert.Equal(t, 2*time.Minute, after)
 

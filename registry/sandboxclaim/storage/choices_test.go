@@ -16,6 +16,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/acquirerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 )
@@ -122,8 +123,8 @@ func TestKeepWaiting_ABrokenConnection_KeepsThePositionInTheQueue(t *testing.T) 
 
 	claim := sandboxclaim.Versioned(w.get(shellClaim))
 	seen := w.clock.Now()
-	due, _ := lifecycle.Withdraw(claim, seen, seen.Add(25*time.Second+time.Minute))
+	due, _ := acquirerules.Withdraw(claim, seen, seen.Add(25*time.Second+time.Minute))
 	assert.False(t, due)
-	due, _ = lifecycle.Withdraw(claim, seen, seen.Add(2*time.Minute))
+	due, _ = acquirerules.Withdraw(claim, seen, seen.Add(2*time.Minute))
 	assert.True(t, due, "nobody came back")
 }

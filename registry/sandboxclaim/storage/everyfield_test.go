@@ -14,7 +14,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/sandboxspec"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
@@ -129,7 +129,7 @@ func assertSettings(w *world, want sandbox.SandboxSettings, when string) {
 	assert.Equal(w.t, want.Variables, variables, "the variables %s", when)
 	want.Variables = nil
 
-	requested := lifecycle.RequestOf(sandboxclaim.Versioned(claim)).Settings
+	requested := sandboxspec.RequestOf(sandboxclaim.Versioned(claim)).Settings
 	resolved := restutil.Convert(&requested, v1alpha1.Convert_v1alpha1_SandboxSettings_To_sandbox_SandboxSettings)
 	assert.Equal(w.t, want, *resolved, "the request for a Sandbox %s", when)
 

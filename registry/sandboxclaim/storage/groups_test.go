@@ -13,7 +13,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 )
 
 func groupOf(names ...string) *sandbox.SandboxGroup {
@@ -115,7 +115,7 @@ func TestGroup_AFullQueue_AdmitsTheRestOfOneThatHasBegun(t *testing.T) {
 	require.NoError(t, err)
 	require.Eventually(t, func() bool { return waitingClaims(w) == 1 }, patience, time.Millisecond)
 	other := w.get(shellClaim).DeepCopy()
-	for i := range lifecycle.MaxWaiting(nil) {
+	for i := range scheduling.MaxWaiting(nil) {
 		other.Name = fmt.Sprint(i)
 		w.writes.Waiters.Backlog.Set(other, true)
 	}

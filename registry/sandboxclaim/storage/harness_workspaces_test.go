@@ -15,7 +15,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/mounts"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/delegation"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/delegation/delegationtest"
@@ -42,7 +42,7 @@ func (w *world) newWorkspaces(client *txn.Client) sandboxclaim.Workspaces {
 	require.NoError(w.t, err)
 	w.t.Cleanup(directories.Destroy)
 	versions, err := projectversion.New(w.etcd.Scheme, w.etcd, w.clock, projectversion.Surroundings{
-		Projects: func(context.Context) (lifecycle.Projects, error) { return nil, nil },
+		Projects: func(context.Context) (workspacerules.Projects, error) { return nil, nil },
 	})
 	require.NoError(w.t, err)
 	w.t.Cleanup(versions.Destroy)

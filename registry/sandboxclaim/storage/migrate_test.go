@@ -11,7 +11,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/format1"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 )
 
@@ -39,7 +39,7 @@ func awaitCached(w *world, name string) {
 }
 
 var (
-	format1Name = lifecycle.Format1Name("my-agent", "s", "shell/default")
+	format1Name = format1.Name("my-agent", "s", "shell/default")
 	todaysName  = sandboxclaim.Name("my-agent", "s", "shell/default")
 )
 
@@ -69,7 +69,7 @@ func TestMigrate_RenamesTheClaim_AndItsHandleFindsIt(t *testing.T) {
 	assert.Equal(t, sandbox.PhasePending, migrated.Status.Phase)
 	assert.Empty(t, migrated.Status.Addresses)
 	assert.Nil(t, migrated.Status.Wait)
-	assert.False(t, lifecycle.NeedsMigration(sandboxclaim.Versioned(migrated)))
+	assert.False(t, format1.NeedsMigration(sandboxclaim.Versioned(migrated)))
 
 	awaitCached(w, name) // until then an acquire is told to ask again
 	answer, err := w.acquire(w.agent(), anyClaim, acquireOf("s", "shell/default", 0))
@@ -86,7 +86,7 @@ func TestMigrate_ClaimCreatedByHand_KeepsItsName(t *testing.T) {
 	require.NoError(t, err)
 	name := now.GetName()
 	assert.Equal(t, old.Name, name)
-	assert.False(t, lifecycle.NeedsMigration(sandboxclaim.Versioned(w.get(name))))
+	assert.False(t, format1.NeedsMigration(sandboxclaim.Versioned(w.get(name))))
 }
 
 func TestMigrate_ClaimChangesMeanwhile_NothingIsWritten(t *testing.T) {

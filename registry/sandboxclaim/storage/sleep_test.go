@@ -13,7 +13,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 )
 
 // sleeps does what the controller does to an idle claim whose class has suspendIdle.
@@ -83,7 +83,7 @@ func TestAcquire_TooManyWaitToWake_IsRefused(t *testing.T) {
 	w := sleepingWorld(t)
 	other := w.get(projectClaim).DeepCopy()
 	other.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonResuming}}
-	for i := range lifecycle.MaxWaiting(nil) {
+	for i := range scheduling.MaxWaiting(nil) {
 		other.Name = fmt.Sprint(i)
 		w.writes.Waiters.Backlog.Set(other, true)
 	}

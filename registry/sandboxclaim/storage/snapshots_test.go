@@ -15,6 +15,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/sandboxspec"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
@@ -38,7 +39,7 @@ func withSnapshotOrigin(t *testing.T, settings sandbox.SandboxSettings) *world {
 	w := newPermissiveWorld(t)
 	w.config.Sandboxes = func(ctx context.Context, _ string) (*v1alpha1.Sandbox, error) {
 		class, _, err := w.config.Classes(ctx, namespace, v1alpha1.ClassReference{}, txn.FromStore)
-		class = lifecycle.WithSettings(class,
+		class = sandboxspec.WithSettings(class,
 			*restutil.Convert(&settings, v1alpha1.Convert_sandbox_SandboxSettings_To_v1alpha1_SandboxSettings))
 		return &v1alpha1.Sandbox{Spec: v1alpha1.SandboxSpec{Class: *class}}, err
 	}

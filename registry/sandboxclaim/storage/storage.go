@@ -20,7 +20,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/accounting"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/format1"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/keys"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/preview"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
@@ -179,7 +179,7 @@ func (s *Storage) Migrate(ctx context.Context, namespace, name, resourceVersion 
 func (s *Storage) FollowDeletions(ctx context.Context, deleted func(*v1alpha1.SandboxClaim)) error {
 	return s.etcd.FollowDeletions(ctx, s.writes.Main, s.restOptions, func(object runtime.Object) {
 		claim := sandboxclaim.Versioned(object.(*sandbox.SandboxClaim))
-		if !lifecycle.HasFormat1Name(claim) { // or its migration has only moved it
+		if !format1.HasName(claim) { // or its migration has only moved it
 			deleted(claim)
 		}
 	})

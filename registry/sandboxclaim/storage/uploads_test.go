@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/snapshotrules"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/snapshotstore"
@@ -26,7 +26,7 @@ func withUploads(t *testing.T) *world {
 	w := newPermissiveWorld(t)
 	store := storetest.Start(t, func(o *snapshotstore.Options) { o.Dir = t.TempDir() })
 	w.config.Uploads.Store = func(context.Context) (snapshotapi.Client, error) { return store.Client, nil }
-	w.config.Uploads.Limits = lifecycle.SnapshotLimits{
+	w.config.Uploads.Limits = snapshotrules.SnapshotLimits{
 		MaxBytes: 3 << 20, NamespaceBytes: 5 << 20, Timeout: 10 * time.Minute,
 	}
 	w.reconfigure()

@@ -16,7 +16,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/acquirerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
@@ -73,10 +73,10 @@ func TestAcquireNobodyComesBack_TheLeaseRunsOut(t *testing.T) {
 	require.NoError(t, err)
 
 	claim := sandboxclaim.Versioned(w.get(name))
-	due, after := lifecycle.Withdraw(claim, seen, seen.Add(25*time.Second))
+	due, after := acquirerules.Withdraw(claim, seen, seen.Add(25*time.Second))
 	assert.False(t, due, "it is still time to ask again")
 	assert.Equal(t, 10*time.Second, after)
-	due, _ = lifecycle.Withdraw(claim, seen, seen.Add(35*time.Second))
+	due, _ = acquirerules.Withdraw(claim, seen, seen.Add(35*time.Second))
 	assert.True(t, due)
 }
 
@@ -262,7 +262,7 @@ func TestAcquireAtMaxWaitersThatAsksAgainIsBelievedToWait(t *testing.T) {
 		if lease == nil || !lease.RenewTime.Equal(&claim.Status.Wait.RenewTime) {
 			writes, seen, lease = writes+1, w.clock.Now(), claim.Status.Wait
 		}
-		due, _ := lifecycle.Withdraw(sandboxclaim.Versioned(claim), seen, w.clock.Now())
+		due, _ := acquirerules.Withdraw(sandboxclaim.Versioned(claim), seen, w.clock.Now())
 		require.False(t, due, "withdrawn while somebody asks every second")
 		w.clock.Step(time.Second)
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/hack/image"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/test/measure"
@@ -134,7 +134,7 @@ func (v onVolume) startShell(ctx context.Context) error {
 	if err := v.LoadImages(ctx, map[string]image.Spec{"./cmd/sandbox-tools": spec}); err != nil {
 		return err
 	}
-	volume, err := v.Kube.CoreV1().PersistentVolumeClaims(v.namespace).Get(ctx, lifecycle.VolumeName(v.namespace), metav1.GetOptions{})
+	volume, err := v.Kube.CoreV1().PersistentVolumeClaims(v.namespace).Get(ctx, workspacerules.VolumeName(v.namespace), metav1.GetOptions{})
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
@@ -130,7 +130,7 @@ func TestVolumes_AndTheWorkspace(t *testing.T) {
 	t.Parallel()
 	require.NoError(t, shared.prepared)
 	namespace := shared.cluster.Namespace(t)
-	workspace := lifecycle.VolumeName(namespace)
+	workspace := workspacerules.VolumeName(namespace)
 	besideWorkspace := func(s *v1alpha1.SandboxClassSpec) {
 		withToolServer(s)
 		s.Filesystem = &v1alpha1.Filesystem{Workspace: &v1alpha1.WorkspaceMount{MountPath: framework.WorkspacePath}}
@@ -207,7 +207,7 @@ func TestVolumes_TheServersTokenNeedsTheNamespacesLabel(t *testing.T) {
 		return create(data), nil
 	}, func(err error) bool { return err == nil })
 	p.controlled(err == nil, "with the label, the same pod is admitted")
-	err = create(lifecycle.VolumeName(w.namespace))
+	err = create(workspacerules.VolumeName(w.namespace))
 	p.attempted(apierrors.IsForbidden(err), "the workspace volume with root: %s", apierrors.ReasonForError(err))
 }
 

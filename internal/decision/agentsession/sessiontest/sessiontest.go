@@ -13,7 +13,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/agentsession"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/agentapi"
 )
 
@@ -83,7 +83,7 @@ func Started(name string, changes ...Change) (*v1alpha1.AgentSession, *v1alpha1.
 
 // Setting has a volume and an attestation service.
 func Setting() agentsession.Setting {
-	storage := lifecycle.Storage{Volume: &v1alpha1.WorkspaceVolume{ClaimName: lifecycle.VolumeName(Namespace)}}
+	storage := workspacerules.Storage{Volume: &v1alpha1.WorkspaceVolume{ClaimName: workspacerules.VolumeName(Namespace)}}
 	return agentsession.Setting{Namespace: Namespace, ToolsImage: "tools:1", AttestURL: "http://attest.trust.svc", Storage: storage}
 }
 

@@ -20,6 +20,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/snapshotrules"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 )
@@ -89,7 +90,7 @@ func (w *World) InstallStore() *Store {
 		ObjectMeta: metav1.ObjectMeta{Namespace: w.ServerNamespace, Name: snapshotapi.StoreName},
 		Spec:       corev1.ServiceSpec{ClusterIP: address.IP.String(), Ports: []corev1.ServicePort{{Port: int32(address.Port)}}},
 	})
-	w.Snapshots.SnapshotLimits = lifecycle.SnapshotLimits{
+	w.Snapshots.SnapshotLimits = snapshotrules.SnapshotLimits{
 		MaxBytes: 500, NamespaceBytes: 1250, Timeout: time.Hour, TTL: 100 * time.Hour,
 	}
 	w.Snapshots.TokenFile = filepath.Join(w.TempDir(), "token")

@@ -9,7 +9,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 )
 
 // Where the Workspace's content lies on its volume, and a project in it.
@@ -29,7 +29,7 @@ func Workspace() *omniav1alpha1.Workspace {
 // Volume is the namespace's workspace volume: a bound disk that one node holds.
 func Volume() *corev1.PersistentVolumeClaim {
 	return &corev1.PersistentVolumeClaim{
-		ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: lifecycle.VolumeName(Namespace)},
+		ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: workspacerules.VolumeName(Namespace)},
 		Spec:       corev1.PersistentVolumeClaimSpec{VolumeName: "disk", AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}},
 	}
 }

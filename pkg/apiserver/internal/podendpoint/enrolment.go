@@ -18,6 +18,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/connections"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/acquirerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/keys"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/browsersession"
 )
@@ -57,7 +58,7 @@ func (e *Endpoint) enrolmentOf(ctx context.Context, pod caller) (*v1alpha1.Sandb
 	}
 	claim, err := e.Own.SandboxV1alpha1().SandboxClaims(pod.namespace).Get(ctx, box.Spec.ClaimRef.Name, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) || err == nil && (!box.IsFor(claim) || !lifecycle.Live(claim.Status.Phase, claim.DeletionTimestamp != nil) ||
-		!e.Clock.Now().Before(lifecycle.EnrolmentDeadline(claim))) {
+		!e.Clock.Now().Before(acquirerules.EnrolmentDeadline(claim))) {
 		err = errEnrolmentEnded
 	}
 	return box, claim, err

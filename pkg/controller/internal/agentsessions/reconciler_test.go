@@ -24,6 +24,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/agentsession"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/agentsession/sessiontest"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/attest"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/usage"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
@@ -258,7 +259,7 @@ func TestFork_WaitsForItsSource_WhichWaitsForTheCopy(t *testing.T) {
 	w.rest("a")
 	assert.Len(t, w.r.ofSandbox(t.Context(), w.box("a")), 2)
 	w.expect("b", "Provisioning Creating")
-	assert.True(t, lifecycle.Files{Sandboxes: []*v1alpha1.Sandbox{w.box("b")}}.Needed().Has("sandboxes/"+w.box("a").Name))
+	assert.True(t, workspacerules.Files{Sandboxes: []*v1alpha1.Sandbox{w.box("b")}}.Needed().Has("sandboxes/"+w.box("a").Name))
 	w.suspend(false)
 	w.expect("a", "Suspended BeingForked")
 	w.exit("b")

@@ -14,6 +14,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/agentsession"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/lookup"
 )
@@ -57,7 +59,7 @@ func (p *pass) start(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	var storage lifecycle.Storage
+	var storage workspacerules.Storage
 	if agentsession.HasWorkspace(s.Status.Run) {
 		if storage, err = lookup.EnsureVolume(ctx, p.Clusters, s.Namespace); err != nil {
 			return err
@@ -107,7 +109,7 @@ func (r *Reconciler) pooled(ctx context.Context, s *v1alpha1.AgentSession) ([]*v
 func (p *pass) bindFree(ctx context.Context, want *v1alpha1.SandboxSpec) error {
 	defer lock(p.free, p.session.Namespace, p.session.AgentName())() // sessions that come together would all choose the same
 	pooled, err := p.pooled(ctx, p.session)
-	if p.Sandbox = (lifecycle.Places{Sandboxes: pooled, Now: p.Now, StoreSince: p.Facts.StoreSince}).Fitting(want); p.Sandbox == nil {
+	if p.Sandbox = (scheduling.Capacity{Sandboxes: pooled, Now: p.Now, StoreSince: p.Facts.StoreSince}).Fitting(want); p.Sandbox == nil {
 		return err
 	}
 	return p.changeSandbox(ctx, func(spec *v1alpha1.SandboxSpec) { spec.ClaimRef, spec.ShutdownTime = want.ClaimRef, want.ShutdownTime })

@@ -15,6 +15,8 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/buildrules"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/snapshotrules"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
 
@@ -27,7 +29,7 @@ func (r *Reconciler) advance(ctx context.Context, before *v1alpha1.SandboxBuild)
 		if err != nil {
 			return err
 		}
-		if !lifecycle.IsFollowed(before, all) {
+		if !buildrules.IsFollowed(before, all) {
 			return r.Own.Delete(ctx, before, setup.AsRead(before))
 		}
 	}
@@ -41,7 +43,7 @@ func (r *Reconciler) advance(ctx context.Context, before *v1alpha1.SandboxBuild)
 		return err
 	}
 	if status.Phase.Ended() {
-		status.ExpiresAt = &metav1.Time{Time: r.Clock.Now().Add(lifecycle.BuildRetention)}
+		status.ExpiresAt = &metav1.Time{Time: r.Clock.Now().Add(buildrules.BuildRetention)}
 	}
 	if equality.Semantic.DeepEqual(before.Status, *status) {
 		return nil
@@ -91,8 +93,8 @@ func (r *Reconciler) begin(ctx context.Context, build *v1alpha1.SandboxBuild) er
 		Phase: v1alpha1.SnapshotRunning, Log: build.Status.Log, Abandoned: build.Status.Abandoned,
 		StartedAt: cmp.Or(build.Status.StartedAt, &metav1.MicroTime{Time: r.Clock.Now()}),
 	}
-	lifecycle.MoveToUnknownImage(build)
-	if leader := lifecycle.BuildToFollow(build, all); leader != nil {
+	buildrules.MoveToUnknownImage(build)
+	if leader := buildrules.BuildToFollow(build, all); leader != nil {
 		build.Status.Follows = leader.Name
 		build.Status.SharesResult = leader.Status.Key == "" && len(leader.Status.Stages.ImageKeys) == 0
 	}
@@ -131,12 +133,12 @@ func (r *Reconciler) follow(ctx context.Context, build *v1alpha1.SandboxBuild) e
 
 // identify finds the build's key. Only a running container tells which digest the image's tag has.
 func (r *Reconciler) identify(ctx context.Context, build *v1alpha1.SandboxBuild) error {
-	if lifecycle.OnlyRenames(build) {
+	if buildrules.OnlyRenames(build) {
 		snapshots, _, err := r.snapshotsOf(ctx, build)
-		current, _ := lifecycle.SplitSuperseded(snapshots)
+		current, _ := snapshotrules.SplitSuperseded(snapshots)
 		name := build.Spec.Recipe.Snapshot
 		if i := slices.IndexFunc(current, func(s *v1alpha1.SandboxSnapshot) bool { return s.IsCalled(name) }); i >= 0 {
-			build.Status.Key = lifecycle.RenameKey(current[i])
+			build.Status.Key = buildrules.RenameKey(current[i])
 			return nil
 		}
 		if err != nil {
@@ -149,7 +151,7 @@ func (r *Reconciler) identify(ctx context.Context, build *v1alpha1.SandboxBuild)
 	}
 	_, imageID, err := r.findPod(ctx, held.sandbox)
 	if err == nil {
-		lifecycle.RecordImageKey(build, lifecycle.BuildKey(build.Spec.Recipe, held.claim, held.sandbox, imageID))
+		buildrules.RecordImageKey(build, buildrules.BuildKey(build.Spec.Recipe, held.claim, held.sandbox, imageID))
 	}
 	return err
 }
@@ -183,7 +185,7 @@ func (r *Reconciler) makeTemplate(ctx context.Context, build *v1alpha1.SandboxBu
 		return err
 	}
 	status := &build.Status
-	plan := lifecycle.TemplateFacts{Build: build, Snapshots: snapshots, Builds: builds, Now: r.Clock.Now()}.Plan()
+	plan := buildrules.TemplateFacts{Build: build, Snapshots: snapshots, Builds: builds, Now: r.Clock.Now()}.Plan()
 	var content v1alpha1.SandboxSnapshotSpec
 	switch {
 	case plan.Failure != nil:
@@ -219,16 +221,16 @@ func (r *Reconciler) makeTemplate(ctx context.Context, build *v1alpha1.SandboxBu
 			return r.runSteps(build, held, snapshots)
 		}
 		content = lifecycle.NewSnapshot(held.claim, held.sandbox, v1alpha1.SnapshotTakeSpec{}, r.Clock.Now()).Spec
-		if stage, isLast := lifecycle.CurrentStage(build); !isLast {
-			id, archive := lifecycle.StageArchive(build, stage.Number, snapshots)
+		if stage, isLast := buildrules.CurrentStage(build); !isLast {
+			id, archive := buildrules.StageArchive(build, stage.Number, snapshots)
 			if archive != nil {
 				return awaitStageArchive(build, archive)
 			}
-			archive = lifecycle.NewStageArchive(build, id, content, r.Snapshots.SnapshotLimits)
+			archive = buildrules.NewStageArchive(build, id, content, r.Snapshots.SnapshotLimits)
 			return client.IgnoreAlreadyExists(r.Own.Create(ctx, archive))
 		}
 	}
-	return client.IgnoreAlreadyExists(r.Own.Create(ctx, lifecycle.NewTemplate(build, plan, content)))
+	return client.IgnoreAlreadyExists(r.Own.Create(ctx, buildrules.NewTemplate(build, plan, content)))
 }
 
 // awaitStageArchive moves a build to its next stage once the archive of the current one is stored.
@@ -239,7 +241,7 @@ func awaitStageArchive(build *v1alpha1.SandboxBuild, archive *v1alpha1.SandboxSn
 	case archive.DeletionTimestamp != nil:
 		return failure(v1alpha1.ReasonInterrupted, "the files of a stage were deleted: build again")
 	case archive.Status.Phase == v1alpha1.SnapshotReady:
-		lifecycle.MoveToStage(&build.Status, build.Status.Stages.Index+1)
+		buildrules.MoveToStage(&build.Status, build.Status.Stages.Index+1)
 	default:
 		report(build, v1alpha1.ReasonArchiving, "the files of a stage are being stored")
 	}

@@ -24,7 +24,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/accounting"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/buildrules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/tasks"
@@ -55,7 +55,7 @@ func Add(ctx context.Context, to setup.Clusters) error {
 	}
 	r := &Reconciler{Clusters: to, namespaces: keymutex.NewHashed(16 * workers)}
 	ofClaim := func(_ context.Context, claim *v1alpha1.SandboxClaim) []reconcile.Request {
-		return setup.Named(claim.Namespace, lifecycle.BuildOfSession(claim.Spec.SessionID))
+		return setup.Named(claim.Namespace, buildrules.BuildOfSession(claim.Spec.SessionID))
 	}
 	// Other changes may come from the build's own acquires, and must not cause the next one.
 	phaseChanged := predicate.TypedFuncs[*v1alpha1.SandboxClaim]{
@@ -76,7 +76,7 @@ func Add(ctx context.Context, to setup.Clusters) error {
 }
 
 func buildOfClaim(claim client.Object) []string {
-	if id := lifecycle.BuildOfSession(claim.(*v1alpha1.SandboxClaim).Spec.SessionID); id != "" {
+	if id := buildrules.BuildOfSession(claim.(*v1alpha1.SandboxClaim).Spec.SessionID); id != "" {
 		return []string{id}
 	}
 	return nil
@@ -89,7 +89,7 @@ func (r *Reconciler) withFollowers(ctx context.Context, build *v1alpha1.SandboxB
 
 func (r *Reconciler) awaiting(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot) []reconcile.Request {
 	if snapshot.Spec.Template == nil {
-		return setup.Named(snapshot.Namespace, snapshot.Labels[lifecycle.StageOfLabel])
+		return setup.Named(snapshot.Namespace, snapshot.Labels[buildrules.StageOfLabel])
 	}
 	hasKey := func(build *v1alpha1.SandboxBuild) bool { return build.Status.Key == snapshot.Spec.Template.Key }
 	return r.running(ctx, snapshot.Namespace, hasKey)
@@ -124,7 +124,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 		}
 	default:
 		result.RequeueAfter = renewal
-		if err = r.endSandboxes(ctx, request, lifecycle.StageSession(build)); err == nil {
+		if err = r.endSandboxes(ctx, request, buildrules.StageSession(build)); err == nil {
 			err = r.advance(ctx, build)
 		}
 	}
@@ -142,7 +142,7 @@ func (r *Reconciler) cleanUp(ctx context.Context, build reconcile.Request) error
 	r.steps.Forget(build.NamespacedName)
 	var archives v1alpha1.SandboxSnapshotList
 	err := r.Own.List(ctx, &archives, client.InNamespace(build.Namespace),
-		client.MatchingLabels{lifecycle.StageOfLabel: build.Name})
+		client.MatchingLabels{buildrules.StageOfLabel: build.Name})
 	for _, archive := range setup.Pointers(archives.Items) {
 		if archive.DeletionTimestamp == nil {
 			err = errors.Join(err, client.IgnoreNotFound(r.Own.Delete(ctx, archive)))

@@ -15,6 +15,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/buildrules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/portproxy"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
@@ -71,7 +72,7 @@ func (r *Reconciler) acquire(ctx context.Context, build *v1alpha1.SandboxBuild) 
 // settingsOf returns the settings for the sandbox of a build's current stage.
 func (r *Reconciler) settingsOf(ctx context.Context, build *v1alpha1.SandboxBuild) (v1alpha1.SandboxSettings, error) {
 	settings := build.Spec.Settings
-	stage, _ := lifecycle.CurrentStage(build)
+	stage, _ := buildrules.CurrentStage(build)
 	settings.Image = stage.Image
 	if stage.Number == 1 {
 		settings.Snapshot = build.Spec.Recipe.Snapshot
@@ -80,14 +81,14 @@ func (r *Reconciler) settingsOf(ctx context.Context, build *v1alpha1.SandboxBuil
 		return settings, nil
 	}
 	snapshots, _, err := r.snapshotsOf(ctx, build)
-	settings.Snapshot, _ = lifecycle.StageArchive(build, stage.Parent.Number, snapshots)
+	settings.Snapshot, _ = buildrules.StageArchive(build, stage.Parent.Number, snapshots)
 	return settings, err
 }
 
 func (r *Reconciler) callAcquire(ctx context.Context, build *v1alpha1.SandboxBuild, settings v1alpha1.SandboxSettings,
 	sandbox string) (v1alpha1.SandboxAcquireStatus, error) {
 	request := &v1alpha1.SandboxAcquire{Spec: v1alpha1.SandboxAcquireSpec{
-		AgentRuntime: build.RuntimeName(), SessionID: lifecycle.StageSession(build), Handle: sandbox + "/default",
+		AgentRuntime: build.RuntimeName(), SessionID: buildrules.StageSession(build), Handle: sandbox + "/default",
 		Settings: &settings, WaitSeconds: new(int32(0)), KeepWaiting: true,
 		MustExist: build.Status.ClaimUID != "", UID: build.Status.ClaimUID,
 	}}
@@ -147,13 +148,13 @@ func (r *Reconciler) runSteps(build *v1alpha1.SandboxBuild, h *held, snapshots [
 		report(build, v1alpha1.ReasonBuilding, cmp.Or(task.Waiting, errStepsRunning.Error()))
 	default:
 		state := task.Result
-		lifecycle.AppendLog(&build.Status, state.Log)
+		buildrules.AppendLog(&build.Status, state.Log)
 		build.Status.FailedStep = state.FailedStep
 		if !state.Ended {
 			return failure(v1alpha1.ReasonTimedOut, "%s: put slow steps into an image", r.timeoutMessage())
 		}
 		build.Status.StepsDone = state.Failure == ""
-		if state.Failure != "" && !lifecycle.RetryWithout(build, state.Conflict) {
+		if state.Failure != "" && !buildrules.RetryWithout(build, state.Conflict) {
 			return failure(v1alpha1.ReasonStepFailed, "%s", state.Failure)
 		}
 	}
@@ -177,15 +178,15 @@ type upload struct {
 
 // uploadsOf returns the archives that a build's current stage copies from.
 func uploadsOf(build *v1alpha1.SandboxBuild, snapshots []*v1alpha1.SandboxSnapshot) (uploads []upload) {
-	stage, _ := lifecycle.CurrentStage(build)
+	stage, _ := buildrules.CurrentStage(build)
 	for _, step := range stage.Steps {
 		hash := snapshotapi.StageFilesOf(step)
 		if hash == "" || slices.ContainsFunc(uploads, func(u upload) bool { return u.hash == hash }) {
 			continue
 		}
-		snapshot := lifecycle.FindUpload(snapshots, hash)
+		snapshot := buildrules.FindUpload(snapshots, hash)
 		if step.Stage != 0 {
-			_, snapshot = lifecycle.StageArchive(build, step.Stage, snapshots)
+			_, snapshot = buildrules.StageArchive(build, step.Stage, snapshots)
 		}
 		uploads = append(uploads, upload{hash, snapshot.DeepCopy()})
 	}
@@ -223,7 +224,7 @@ func (s *stepsRun) start(ctx context.Context, pod snapshotapi.Pod) error {
 			return err
 		}
 	}
-	return portproxy.StartBuild(ctx, pod, lifecycle.PodRecipe(s.build))
+	return portproxy.StartBuild(ctx, pod, buildrules.PodRecipe(s.build))
 }
 
 func (s *stepsRun) send(ctx context.Context, pod snapshotapi.Pod, files upload) error {

@@ -16,7 +16,8 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/agentsession"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/lookup"
 )
@@ -65,7 +66,7 @@ type agentFacts struct {
 	sandboxes   []*v1alpha1.Sandbox
 	governance  agentsession.Governance
 	revocations []v1alpha1.AgentRevocation
-	storage     lifecycle.Storage
+	storage     workspacerules.Storage
 	// arrivals is how many sessions arrived within lifecycle.PoolWindow, and firstLeaves after how long the first of them no longer counts.
 	arrivals    int
 	firstLeaves time.Duration
@@ -81,14 +82,14 @@ func (r *Reconciler) decideForAgent(ctx context.Context, agent types.NamespacedN
 		facts.storage = lookup.CreateVolume(ctx, r.Clusters, p.CreateVolume)
 		p.Decision = r.agentPlaces(agent.Namespace, facts).DecidePools()
 	}
-	if slices.ContainsFunc(p.Pools, func(plan lifecycle.PoolPlan) bool { return plan.Reason == v1alpha1.ReasonNoWorkspaceStorage }) {
+	if slices.ContainsFunc(p.Pools, func(plan scheduling.PoolPlan) bool { return plan.Reason == v1alpha1.ReasonNoWorkspaceStorage }) {
 		p.requeueAfter = setup.Recheck
 	}
 	return p, nil
 }
 
-func (r *Reconciler) agentPlaces(namespace string, facts *agentFacts) lifecycle.Places {
-	places := lifecycle.Places{Sandboxes: facts.sandboxes, Storage: facts.storage, Now: r.Clock.Now(), StoreSince: r.StoreSince}
+func (r *Reconciler) agentPlaces(namespace string, facts *agentFacts) scheduling.Capacity {
+	places := scheduling.Capacity{Sandboxes: facts.sandboxes, Storage: facts.storage, Now: r.Clock.Now(), StoreSince: r.StoreSince}
 	for _, object := range facts.pools {
 		pool := r.Setting(namespace, facts.storage).PoolOf(object, facts.governance, facts.revocations)
 		pool.Arrivals = facts.arrivals
@@ -129,7 +130,7 @@ func (r *Reconciler) sessionsArrived(ctx context.Context, agent types.Namespaced
 		return 0, 0, fmt.Errorf("listing the sessions of Agent %s: %w", agent, err)
 	}
 	for _, s := range setup.Pointers(sessions.Items) {
-		if left := lifecycle.PoolWindow - r.Clock.Since(s.Status.QueuedAt.Time); left > 0 && s.AgentName() == agent.Name {
+		if left := scheduling.PoolWindow - r.Clock.Since(s.Status.QueuedAt.Time); left > 0 && s.AgentName() == agent.Name {
 			count, next = count+1, setup.Soonest(next, left)
 		}
 	}

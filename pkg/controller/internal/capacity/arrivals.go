@@ -8,6 +8,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 )
 
 // arrivals remembers the claims that were created within lifecycle.PoolWindow, because some of them may have ended already. A new leader begins with
@@ -24,7 +25,7 @@ type arrival struct {
 
 // count adds the runtime's claims, and returns how many arrived by sandbox. It also returns after how long the first of them no longer counts; zero if
 // there are none.
-func (a *arrivals) count(runtime types.NamespacedName, places *lifecycle.Places,
+func (a *arrivals) count(runtime types.NamespacedName, places *scheduling.Capacity,
 	now time.Time) (map[string]int, time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -37,7 +38,7 @@ func (a *arrivals) count(runtime types.NamespacedName, places *lifecycle.Places,
 		a.ofRuntime[runtime] = recent
 	}
 	add := func(claim *v1alpha1.SandboxClaim) {
-		if claim.Status.QueuedAt != nil && now.Sub(claim.Status.QueuedAt.Time) < lifecycle.PoolWindow {
+		if claim.Status.QueuedAt != nil && now.Sub(claim.Status.QueuedAt.Time) < scheduling.PoolWindow {
 			recent[claim.UID] = arrival{lifecycle.SandboxOf(claim.Spec.Handle), claim.Status.QueuedAt.Time}
 		}
 	}
@@ -49,7 +50,7 @@ func (a *arrivals) count(runtime types.NamespacedName, places *lifecycle.Places,
 	}
 	counts, next := map[string]int{}, time.Duration(0)
 	for uid, one := range recent {
-		left := one.at.Add(lifecycle.PoolWindow).Sub(now)
+		left := one.at.Add(scheduling.PoolWindow).Sub(now)
 		if left <= 0 {
 			delete(recent, uid)
 			continue

@@ -16,14 +16,16 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/connections"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/datavolumes"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/sandboxspec"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/lookup"
 )
 
 // gather reads all that the decision about a runtime needs, and writes nothing. It also returns the delay of the requeue that its pools need.
-func (r *Reconciler) gather(ctx context.Context, key types.NamespacedName) (places *lifecycle.Places, requeueAfter time.Duration, err error) {
-	places = &lifecycle.Places{
-		Classes: lifecycle.Classes{}, Now: r.Clock.Now(), StoreSince: r.StoreSince,
+func (r *Reconciler) gather(ctx context.Context, key types.NamespacedName) (places *scheduling.Capacity, requeueAfter time.Duration, err error) {
+	places = &scheduling.Capacity{
+		Classes: scheduling.Classes{}, Now: r.Clock.Now(), StoreSince: r.StoreSince,
 		ToolsImage: r.ToolsImage, Limits: r.Workspaces.Limits, Seal: r.Keys().Newest(),
 	}
 	if places.Runtime, err = r.runtime(ctx, key); err != nil {
@@ -43,7 +45,7 @@ func (r *Reconciler) gather(ctx context.Context, key types.NamespacedName) (plac
 }
 
 // gatherForNewSandboxes adds the facts that only pools and unbound claims need. A runtime without either costs no further read.
-func (r *Reconciler) gatherForNewSandboxes(ctx context.Context, namespace string, places *lifecycle.Places) (err error) {
+func (r *Reconciler) gatherForNewSandboxes(ctx context.Context, namespace string, places *scheduling.Capacity) (err error) {
 	var bindings []v1alpha1.ConnectionBinding
 	for _, pool := range places.Pools {
 		bindings = append(bindings, pool.Request.Connections...)
@@ -55,7 +57,7 @@ func (r *Reconciler) gatherForNewSandboxes(ctx context.Context, namespace string
 			return err
 		}
 	}
-	needsProjects := func(claim *v1alpha1.SandboxClaim) bool { return lifecycle.RequestOf(claim).NeedsProjects() }
+	needsProjects := func(claim *v1alpha1.SandboxClaim) bool { return sandboxspec.RequestOf(claim).NeedsProjects() }
 	if slices.ContainsFunc(unbound, needsProjects) {
 		if places.Projects, err = r.Projects(ctx, namespace); err != nil {
 			return err
@@ -86,14 +88,14 @@ func (r *Reconciler) gatherForNewSandboxes(ctx context.Context, namespace string
 }
 
 // claimNames returns the PersistentVolumeClaims that a new Sandbox may get, or a free one has.
-func claimNames(places *lifecycle.Places) (names []string) {
+func claimNames(places *scheduling.Capacity) (names []string) {
 	for _, class := range places.Classes {
 		if class != nil {
 			names = append(names, datavolumes.ClaimNames(class)...)
 		}
 	}
 	for _, s := range places.Sandboxes {
-		if lifecycle.IsFree(s) {
+		if scheduling.IsFree(s) {
 			names = append(names, datavolumes.ClaimNames(&s.Spec.Class)...)
 		}
 	}
@@ -104,8 +106,8 @@ func claimNames(places *lifecycle.Places) (names []string) {
 const nodeImagesTTL = 30 * time.Second
 
 // imagesOn returns no images for a node that cannot be read.
-func (r *Reconciler) imagesOn(ctx context.Context, nodes sets.Set[string]) lifecycle.NodeImages {
-	out := lifecycle.NodeImages{}
+func (r *Reconciler) imagesOn(ctx context.Context, nodes sets.Set[string]) scheduling.NodeImages {
+	out := scheduling.NodeImages{}
 	for name := range nodes {
 		if kept, known := r.nodeImages.Get(name); known {
 			out[name] = kept.(sets.Set[string])
@@ -123,7 +125,7 @@ func (r *Reconciler) imagesOn(ctx context.Context, nodes sets.Set[string]) lifec
 }
 
 // readClass adds a class to those that were read, unless it is among them.
-func (r *Reconciler) readClass(ctx context.Context, namespace string, ref v1alpha1.ClassReference, into lifecycle.Classes) (err error) {
+func (r *Reconciler) readClass(ctx context.Context, namespace string, ref v1alpha1.ClassReference, into scheduling.Classes) (err error) {
 	if _, known := into[ref]; !known {
 		into[ref], err = lookup.Class(ctx, r.Clusters, namespace, ref)
 	}

@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
 
@@ -26,7 +26,7 @@ type pairCache struct {
 
 // pairs are those of one runtime. Only its reconcile uses settled and position.
 type pairs struct {
-	settled []lifecycle.Settled
+	settled []scheduling.Settled
 	// position has each pair's index in settled, under the names of both its objects.
 	position map[string]int
 	// stale has the names of the claims and Sandboxes that the next reconcile must read.
@@ -65,7 +65,7 @@ func invalidating[T client.Object](c *pairCache, passes predicate.TypedPredicate
 
 // read sets Claims, Sandboxes and Settled. The last is valid until the runtime is read again.
 func (c *pairCache) read(ctx context.Context, own setup.Cluster, runtime types.NamespacedName,
-	into *lifecycle.Places) (err error) {
+	into *scheduling.Capacity) (err error) {
 	known, names := c.takeStale(runtime)
 	for name := range names {
 		names.Insert(known.remove(name)...)

@@ -8,13 +8,13 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup/setuptest"
 )
 
 func (w *world) describe(cache *pairCache) (out []string) {
-	var p lifecycle.Places
+	var p scheduling.Capacity
 	runtime := client.ObjectKey{Namespace: setuptest.Namespace, Name: setuptest.RuntimeName}
 	require.NoError(w, cache.read(w.Context(), w.Own, runtime, &p))
 	for _, claim := range p.Claims {

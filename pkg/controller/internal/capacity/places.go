@@ -30,6 +30,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/accounting"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/format1"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/metrics"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/spans"
@@ -65,7 +67,7 @@ var _ reconcile.Reconciler = &Reconciler{}
 
 // pass is the state of one reconcile.
 type pass struct {
-	lifecycle.Decision
+	scheduling.Decision
 	runtime *omniav1alpha1.AgentRuntime // nil if there is none
 	surplus []*v1alpha1.SandboxClaim    // Failed and sleeping claims to delete
 	// requeueAfter is the delay of a requeue for a pool; zero if there is no need.
@@ -147,8 +149,8 @@ func (r *Reconciler) carryOut(ctx context.Context, p *pass) (reconcile.Result, e
 }
 
 // recheckIfWaiting returns the delay of the requeue while a claim waits, else zero.
-func recheckIfWaiting(decisions []lifecycle.Placement) time.Duration {
-	waits := func(d lifecycle.Placement) bool { return d.Sandbox == nil && !lifecycle.Terminal(d.Verdict.Phase) }
+func recheckIfWaiting(decisions []scheduling.Placement) time.Duration {
+	waits := func(d scheduling.Placement) bool { return d.Sandbox == nil && !lifecycle.Terminal(d.Verdict.Phase) }
 	if slices.ContainsFunc(decisions, waits) {
 		return setup.Recheck
 	}
@@ -161,7 +163,7 @@ func (r *Reconciler) decide(ctx context.Context, key types.NamespacedName) (*pas
 	if err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(places.Claims, lifecycle.NeedsMigration) {
+	if slices.ContainsFunc(places.Claims, format1.NeedsMigration) {
 		// Such a claim gets no Sandbox before it has its final name, and no later claim may take its place meanwhile.
 		return &pass{requeueAfter: setup.Soon}, nil
 	}
@@ -169,7 +171,7 @@ func (r *Reconciler) decide(ctx context.Context, key types.NamespacedName) (*pas
 		Decision:     places.Decide(),
 		runtime:      places.Runtime,
 		surplus:      places.Surplus(),
-		waited:       slices.ContainsFunc(places.Claims, lifecycle.WaitsForPlace),
+		waited:       slices.ContainsFunc(places.Claims, lifecycle.WaitsForCapacity),
 		requeueAfter: requeueAfter,
 	}
 	if p.CreateVolume != nil {
@@ -199,7 +201,7 @@ func (r *Reconciler) deleteSurplus(ctx context.Context, p *pass, claim *v1alpha1
 }
 
 // apply creates the claim's Sandbox, if it gets one, and writes the claim's status.
-func (r *Reconciler) apply(ctx context.Context, p *pass, decided *lifecycle.Placement) (err error) {
+func (r *Reconciler) apply(ctx context.Context, p *pass, decided *scheduling.Placement) (err error) {
 	before := decided.Claim
 	ctx, span := r.JoinClaim(ctx, before, spans.Place)
 	defer func() { span.End(err) }()
@@ -213,7 +215,7 @@ func (r *Reconciler) apply(ctx context.Context, p *pass, decided *lifecycle.Plac
 		case err != nil:
 			return err
 		}
-	case decided.Sandbox != nil && lifecycle.IsFree(decided.Sandbox):
+	case decided.Sandbox != nil && scheduling.IsFree(decided.Sandbox):
 		if bound, err := r.bind(ctx, decided); err != nil || !bound {
 			p.unfinished.Store(true)
 			return err
@@ -239,7 +241,7 @@ func (r *Reconciler) apply(ctx context.Context, p *pass, decided *lifecycle.Plac
 		p.unfinished.Store(true)
 	case decided.Wake:
 		return r.wake(ctx, p, decided.Sandbox)
-	case lifecycle.WaitsForPlace(claim) && !p.waited:
+	case lifecycle.WaitsForCapacity(claim) && !p.waited:
 		p.firstWaiter.Do(func() {
 			r.Events.Tell(setup.Event{
 				Regarding: setup.RuntimeRef(p.runtime), Related: setup.Ref(claim), Type: corev1.EventTypeWarning,
@@ -251,7 +253,7 @@ func (r *Reconciler) apply(ctx context.Context, p *pass, decided *lifecycle.Plac
 }
 
 // bind binds a free Sandbox to a claim. It returns false if the Sandbox has changed since it was read: another claim may have it by now.
-func (r *Reconciler) bind(ctx context.Context, decided *lifecycle.Placement) (bool, error) {
+func (r *Reconciler) bind(ctx context.Context, decided *scheduling.Placement) (bool, error) {
 	free, claim := decided.Sandbox, decided.Claim
 	s := free.DeepCopy()
 	s.Spec.Class.Image = cmp.Or(decided.Image, s.Spec.Class.Image)

@@ -19,7 +19,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup/setuptest"
@@ -274,7 +274,7 @@ func TestPass_NoPlaceLeft_EachClaimIsToldOnce_AndTheirRuntimeOnceForAll(t *testi
 
 func TestPass_TooManyFailedClaims_TheOldestAreDeleted(t *testing.T) {
 	var claims []*v1alpha1.SandboxClaim
-	for i := range lifecycle.MaxWaiting(nil) + 2 {
+	for i := range scheduling.MaxWaiting(nil) + 2 {
 		claim := setuptest.Claim(fmt.Sprint("failed-", i))
 		claim.Status.Phase = v1alpha1.PhaseFailed
 		claims = append(claims, claim)

@@ -18,7 +18,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/connections"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/reuse"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/metrics"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
@@ -26,7 +26,7 @@ import (
 
 // pools reads the runtime's pools, and what their sandboxes are. It adds their classes to places. It also returns after how long an arrival no longer
 // counts; zero if that changes no pool.
-func (r *Reconciler) pools(ctx context.Context, key types.NamespacedName, places *lifecycle.Places) ([]lifecycle.Pool, time.Duration, error) {
+func (r *Reconciler) pools(ctx context.Context, key types.NamespacedName, places *scheduling.Capacity) ([]scheduling.Pool, time.Duration, error) {
 	var pools v1alpha1.SandboxPoolList
 	if err := r.Own.List(ctx, &pools, client.InNamespace(key.Namespace), client.MatchingFields{setup.ByRuntime: key.Name}, client.UnsafeDisableDeepCopy); err != nil {
 		return nil, 0, fmt.Errorf("listing the pools of AgentRuntime %s: %w", key, err)
@@ -45,14 +45,14 @@ func (r *Reconciler) pools(ctx context.Context, key types.NamespacedName, places
 	if slices.ContainsFunc(items, followsDemand) {
 		counts, next = r.arrivals.count(key, places, r.Clock.Now())
 	}
-	out := make([]lifecycle.Pool, len(items))
+	out := make([]scheduling.Pool, len(items))
 	for i, pool := range items {
-		if ref, declared := lifecycle.PoolClass(pool, registry); declared {
+		if ref, declared := scheduling.PoolClass(pool, registry); declared {
 			if err := r.readClass(ctx, key.Namespace, ref, places.Classes); err != nil {
 				return nil, 0, err
 			}
 		}
-		out[i] = lifecycle.PoolOf(pool, places.Runtime, registry, places.Classes)
+		out[i] = scheduling.PoolOf(pool, places.Runtime, registry, places.Classes)
 		out[i].Arrivals = counts[pool.Spec.Sandbox]
 	}
 	return out, next, nil
@@ -68,7 +68,7 @@ func followsDemand(pool *v1alpha1.SandboxPool) bool { return pool.Spec.MaxReplic
 const createBatch = 20
 
 // applyPool carries out the decision about a pool.
-func (r *Reconciler) applyPool(ctx context.Context, p *pass, plan *lifecycle.PoolPlan) error {
+func (r *Reconciler) applyPool(ctx context.Context, p *pass, plan *scheduling.PoolPlan) error {
 	r.targets.set(plan.Object.UID, plan.Target)
 	for _, s := range plan.Delete {
 		if err := r.deleteFree(ctx, p, s); err != nil {
@@ -119,7 +119,7 @@ func (r *Reconciler) deleteFree(ctx context.Context, p *pass, s *v1alpha1.Sandbo
 	default:
 		p.tidied.Add(1)
 		klog.FromContext(ctx).V(2).Info("Deleted a free Sandbox", "sandbox", klog.KObj(s), "pool", s.Spec.PoolName)
-		if s.Spec.Reuses > 0 && lifecycle.IsFree(s) {
+		if s.Spec.Reuses > 0 && scheduling.IsFree(s) {
 			metrics.DiscardedPods.WithLabelValues(string(reuse.Unused)).Inc()
 		}
 	}
@@ -134,7 +134,7 @@ var needsPerson = sets.New(v1alpha1.ReasonBackOff, v1alpha1.ReasonAgentRuntimeNo
 	v1alpha1.ReasonVolumeNotAllowed)
 
 // writePool writes the pool's status if it changed, and records an Event when the pool begins to need a person.
-func (r *Reconciler) writePool(ctx context.Context, p *pass, plan *lifecycle.PoolPlan) error {
+func (r *Reconciler) writePool(ctx context.Context, p *pass, plan *scheduling.PoolPlan) error {
 	before, after, ready := plan.Object, plan.Object.DeepCopy(), plan.Ready
 	after.Status = plan.NewStatus(r.Clock.Now())
 	if equality.Semantic.DeepEqual(before.Status, after.Status) {

@@ -18,6 +18,8 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
 
@@ -91,7 +93,7 @@ func competes() predicate.TypedPredicate[*v1alpha1.SandboxClaim] {
 func affectsPlaces() predicate.TypedPredicate[*v1alpha1.Sandbox] {
 	return predicate.TypedFuncs[*v1alpha1.Sandbox]{
 		CreateFunc: func(e event.TypedCreateEvent[*v1alpha1.Sandbox]) bool {
-			return e.IsInInitialList && lifecycle.IsFree(e.Object)
+			return e.IsInInitialList && scheduling.IsFree(e.Object)
 		},
 		UpdateFunc: func(e event.TypedUpdateEvent[*v1alpha1.Sandbox]) bool {
 			before, after := e.ObjectOld, e.ObjectNew
@@ -99,10 +101,10 @@ func affectsPlaces() predicate.TypedPredicate[*v1alpha1.Sandbox] {
 				return true
 			}
 			if before.Spec.Reuses != after.Spec.Reuses ||
-				after.Guarded() && (lifecycle.IsFree(after) || lifecycle.LacksCapacity(after)) {
+				after.Guarded() && (scheduling.IsFree(after) || lifecycle.LacksCapacity(after)) {
 				return true
 			}
-			return lifecycle.IsFree(before) && (!lifecycle.IsFree(after) || before.Status.Phase != after.Status.Phase ||
+			return scheduling.IsFree(before) && (!scheduling.IsFree(after) || before.Status.Phase != after.Status.Phase ||
 				v1alpha1.ReadyCondition(before.Status.Conditions).Reason != v1alpha1.ReadyCondition(after.Status.Conditions).Reason)
 		},
 	}
@@ -152,7 +154,7 @@ func (r *Reconciler) ofWorkspace(ctx context.Context, workspace *omniav1alpha1.W
 
 // onVolume is called for both states of a claim that has changed, and so also when it has lost its label.
 func (r *Reconciler) onVolume(ctx context.Context, volume *corev1.PersistentVolumeClaim) []reconcile.Request {
-	if volume.Name != lifecycle.VolumeName(volume.Namespace) && volume.Labels[v1alpha1.LabelMount] == "" {
+	if volume.Name != workspacerules.VolumeName(volume.Namespace) && volume.Labels[v1alpha1.LabelMount] == "" {
 		return nil
 	}
 	return r.needingStorage(ctx, volume.Namespace)

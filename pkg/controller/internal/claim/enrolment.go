@@ -15,6 +15,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/connections"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/acquirerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/claimstatus"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/lookup"
@@ -49,8 +50,8 @@ func (r *Reconciler) reconcileEnrolment(ctx context.Context, claim *v1alpha1.San
 
 // enrolmentFacts reads live, because a cache that lags behind would fail the enrolment for good. It reads the session after the Sandbox: a pod that has
 // ended stores none any more.
-func (r *Reconciler) enrolmentFacts(ctx context.Context, claim *v1alpha1.SandboxClaim) (lifecycle.Enrolment, error) {
-	facts, s := lifecycle.Enrolment{Claim: claim, Now: r.Clock.Now()}, &v1alpha1.Sandbox{}
+func (r *Reconciler) enrolmentFacts(ctx context.Context, claim *v1alpha1.SandboxClaim) (acquirerules.Enrolment, error) {
+	facts, s := acquirerules.Enrolment{Claim: claim, Now: r.Clock.Now()}, &v1alpha1.Sandbox{}
 	if lifecycle.Terminal(claim.Status.Phase) {
 		return facts, nil
 	}
@@ -75,7 +76,7 @@ func (r *Reconciler) enrolmentFacts(ctx context.Context, claim *v1alpha1.Sandbox
 }
 
 // createBrowser creates the Sandbox of an enrolment. If that is refused, it gives nil, and the step says why.
-func (r *Reconciler) createBrowser(ctx context.Context, claim *v1alpha1.SandboxClaim, step *lifecycle.EnrolmentStep) (*v1alpha1.Sandbox, error) {
+func (r *Reconciler) createBrowser(ctx context.Context, claim *v1alpha1.SandboxClaim, step *acquirerules.EnrolmentStep) (*v1alpha1.Sandbox, error) {
 	class, err := lookup.Class(ctx, r.Clusters, claim.Namespace, claim.Spec.ClassRef)
 	if err != nil {
 		return nil, err
@@ -90,7 +91,7 @@ func (r *Reconciler) createBrowser(ctx context.Context, claim *v1alpha1.SandboxC
 		return nil, nil
 	}
 	spec.ClaimRef = &v1alpha1.ClaimReference{Kind: v1alpha1.SandboxClaimKind, Name: claim.Name, UID: claim.UID}
-	spec.ToolsImage, spec.ShutdownTime = r.ToolsImage, &metav1.Time{Time: lifecycle.EnrolmentDeadline(claim)}
+	spec.ToolsImage, spec.ShutdownTime = r.ToolsImage, &metav1.Time{Time: acquirerules.EnrolmentDeadline(claim)}
 	s := hostobjects.NewSandbox(claim.Namespace, claim.UID, spec)
 	switch err := r.Own.Create(ctx, s); {
 	case setup.Refused(err):

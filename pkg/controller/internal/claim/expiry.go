@@ -15,6 +15,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/accounting"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/acquirerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/metrics"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
@@ -113,12 +114,12 @@ func whyExpired(claim *v1alpha1.SandboxClaim, cause lifecycle.ExpiryCause) strin
 // abandoned says whether the claim must be withdrawn, or sleep again, because no acquire waits for it any more. If an acquire may still wait, it returns when
 // its wait lease ends.
 func (r *Reconciler) abandoned(claim *v1alpha1.SandboxClaim) (bool, time.Duration) {
-	if !lifecycle.Withdrawable(claim) && !lifecycle.WaitsToWake(claim) {
+	if !acquirerules.Withdrawable(claim) && !lifecycle.WaitsToWake(claim) {
 		r.leases.forget(client.ObjectKeyFromObject(claim))
 		return false, 0
 	}
 	now := r.Clock.Now()
-	return lifecycle.Withdraw(claim, r.leases.firstSeen(claim, now), now)
+	return acquirerules.Withdraw(claim, r.leases.firstSeen(claim, now), now)
 }
 
 // withdraw deletes a claim that no acquire waits for, unless it has changed since it was read.

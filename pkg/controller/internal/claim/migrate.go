@@ -9,7 +9,7 @@ import (
 	"k8s.io/klog/v2"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/format1"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
 
@@ -25,7 +25,7 @@ func (r *Reconciler) migrate(ctx context.Context, claim *v1alpha1.SandboxClaim) 
 		return fmt.Errorf("migrating claim %s/%s: %w", claim.Namespace, claim.Name, err)
 	}
 	klog.FromContext(ctx).Info("Migrated a claim of an earlier version", "claim", klog.KObj(claim), "newName", now.GetName())
-	if note := lifecycle.LeftBehind(claim); note != "" {
+	if note := format1.LeftBehind(claim); note != "" {
 		regarding := setup.Ref(claim)
 		regarding.Name, regarding.UID = now.GetName(), now.GetUID()
 		r.Events.Tell(setup.Event{

@@ -15,6 +15,7 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/metrics"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
@@ -34,7 +35,7 @@ func (r *Reconciler) promoteFirst(ctx context.Context, claim *v1alpha1.SandboxCl
 	if err := r.Own.List(ctx, &versions, client.InNamespace(claim.Namespace), client.UnsafeDisableDeepCopy); err != nil {
 		return 0, fmt.Errorf("listing the ProjectVersions of namespace %s: %w", claim.Namespace, err)
 	}
-	final := slices.IndexFunc(versions.Items, func(v v1alpha1.ProjectVersion) bool { return lifecycle.IsFinalFor(&v, claim) })
+	final := slices.IndexFunc(versions.Items, func(v v1alpha1.ProjectVersion) bool { return workspacerules.IsFinalFor(&v, claim) })
 	if !expiry.Due() {
 		r.refusedSince.Delete(client.ObjectKeyFromObject(claim))
 		if final < 0 {
@@ -46,7 +47,7 @@ func (r *Reconciler) promoteFirst(ctx context.Context, claim *v1alpha1.SandboxCl
 	if err := r.Own.Live.Get(ctx, client.ObjectKey{Namespace: claim.Namespace, Name: claim.Status.SandboxName}, s); err != nil {
 		return 0, client.IgnoreNotFound(err)
 	}
-	spec, promoted := lifecycle.BeforeEnd(claim, s, runtime, expiry)
+	spec, promoted := workspacerules.BeforeEnd(claim, s, runtime, expiry)
 	if !promoted {
 		return 0, nil
 	}
@@ -54,14 +55,14 @@ func (r *Reconciler) promoteFirst(ctx context.Context, claim *v1alpha1.SandboxCl
 		return spec.Due.Equal(v.Spec.Due) && v.Spec.ClaimRef.UID == claim.UID && v.Spec.Cause != v1alpha1.CauseFinal
 	})
 	if i < 0 {
-		return r.startPromotion(ctx, claim, runtime, lifecycle.NextVersion(claim.Namespace, spec, versions.Items, r.Clock.Now()), lifecycle.PromotionWait)
+		return r.startPromotion(ctx, claim, runtime, workspacerules.NextVersion(claim.Namespace, spec, versions.Items, r.Clock.Now()), workspacerules.PromotionWait)
 	}
 	before := &versions.Items[i]
-	if wait := lifecycle.PromotionWait - r.Clock.Since(before.Status.QueuedAt.Time); wait > 0 && !before.Status.Phase.Ended() {
+	if wait := workspacerules.PromotionWait - r.Clock.Since(before.Status.QueuedAt.Time); wait > 0 && !before.Status.Phase.Ended() {
 		return wait, nil
 	}
-	if spec, follows := lifecycle.AfterEnd(before, s, expiry); follows && final < 0 {
-		return r.startPromotion(ctx, claim, runtime, lifecycle.NextVersion(claim.Namespace, spec, versions.Items, r.Clock.Now()), 0)
+	if spec, follows := workspacerules.AfterEnd(before, s, expiry); follows && final < 0 {
+		return r.startPromotion(ctx, claim, runtime, workspacerules.NextVersion(claim.Namespace, spec, versions.Items, r.Clock.Now()), 0)
 	}
 	return 0, nil
 }
@@ -94,7 +95,7 @@ func (r *Reconciler) startPromotion(ctx context.Context, claim *v1alpha1.Sandbox
 		return wait, nil
 	case apierrors.IsAlreadyExists(err): // another promotion has taken its number
 		return setup.Soon, nil
-	case r.refusedFor(claim) >= lifecycle.PromotionWait && !r.mayNeedApproval(ctx, claim):
+	case r.refusedFor(claim) >= workspacerules.PromotionWait && !r.mayNeedApproval(ctx, claim):
 		// "a failure never blocks the reap"
 		metrics.Promotions.WithLabelValues(string(version.Spec.Cause), string(v1alpha1.PromotionFailed)).Inc()
 		r.Events.Tell(setup.Event{

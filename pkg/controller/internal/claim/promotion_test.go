@@ -11,7 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup/setuptest"
 )
@@ -158,7 +158,7 @@ func TestClaimWithWork_ItsPromotionIsForbidden_EndsAfterFiveMinutesWithAWarning(
 	w.Now.Step(time.Hour) // nobody led
 	_, _, err := w.look()
 	require.ErrorContains(t, err, "by a policy")
-	w.Now.Step(lifecycle.PromotionWait)
+	w.Now.Step(workspacerules.PromotionWait)
 	assert.True(t, w.ended())
 	assert.Regexp(t, "Warning NotPromoted claim a is ending or being suspended, and its work is not promoted: .*by a policy", w.Told()[0])
 }

@@ -22,6 +22,8 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/acquirerules"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/format1"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/spans"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/claimstatus"
@@ -69,12 +71,12 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request) (
 	case claim.DeletionTimestamp != nil:
 		r.leases.forget(request.NamespacedName)
 		return reconcile.Result{}, r.finalize(ctx, claim)
-	case lifecycle.NeedsMigration(claim):
+	case format1.NeedsMigration(claim):
 		return reconcile.Result{}, r.migrate(ctx, claim)
 	case claim.Spec.Enrolment != nil:
 		return r.reconcileEnrolment(ctx, claim)
 	}
-	if abandoned, _ := r.abandoned(claim); abandoned && lifecycle.Withdrawable(claim) {
+	if abandoned, _ := r.abandoned(claim); abandoned && acquirerules.Withdrawable(claim) {
 		return reconcile.Result{}, r.withdraw(ctx, claim)
 	}
 	runtime, err := setup.AgentRuntime(ctx, r.Host, runtimeOf(claim))
@@ -139,7 +141,7 @@ func (r *Reconciler) update(ctx context.Context, claim *v1alpha1.SandboxClaim, s
 		return reconcile.Result{}, err
 	}
 	next, after := r.due(claim, s, group, runtime)
-	if abandoned, _ := r.abandoned(claim); abandoned && lifecycle.Withdrawable(claim) || next.Due() || next.Stop != nil {
+	if abandoned, _ := r.abandoned(claim); abandoned && acquirerules.Withdrawable(claim) || next.Due() || next.Stop != nil {
 		return reconcile.Result{RequeueAfter: atOnce}, nil
 	}
 	return reconcile.Result{RequeueAfter: setup.Soonest(after, resealAfter, saveAfter)}, nil

@@ -16,6 +16,7 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/format1"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
 
@@ -47,7 +48,7 @@ func Add(to setup.Clusters) error {
 // waitedForFirst makes a new leader begin with the claims that an acquire may wait for.
 func waitedForFirst(claim *v1alpha1.SandboxClaim, listed bool) int {
 	settled := claim.Status.Phase == v1alpha1.PhaseBound || lifecycle.Asleep(claim) || lifecycle.Terminal(claim.Status.Phase)
-	if listed && settled && claim.DeletionTimestamp == nil && !lifecycle.NeedsMigration(claim) {
+	if listed && settled && claim.DeletionTimestamp == nil && !format1.NeedsMigration(claim) {
 		return setup.LowPriority
 	}
 	return setup.NormalPriority

@@ -14,14 +14,14 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/datavolumes"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
 
 // StorageFacts reads what decides about a namespace's volume. The Workspaces may belong to the cache, and must not be changed.
-func StorageFacts(ctx context.Context, from client.Reader, options setup.Workspaces, namespace string) (lifecycle.StorageFacts, error) {
-	facts := lifecycle.StorageFacts{Namespace: namespace, Provision: options.Provision, Scoped: options.ContentScoped, Claim: &corev1.PersistentVolumeClaim{}}
-	err := from.Get(ctx, client.ObjectKey{Namespace: namespace, Name: lifecycle.VolumeName(namespace)}, facts.Claim)
+func StorageFacts(ctx context.Context, from client.Reader, options setup.Workspaces, namespace string) (workspacerules.StorageFacts, error) {
+	facts := workspacerules.StorageFacts{Namespace: namespace, Provision: options.Provision, Scoped: options.ContentScoped, Claim: &corev1.PersistentVolumeClaim{}}
+	err := from.Get(ctx, client.ObjectKey{Namespace: namespace, Name: workspacerules.VolumeName(namespace)}, facts.Claim)
 	if apierrors.IsNotFound(err) {
 		facts.Claim, err = nil, nil
 	}
@@ -32,21 +32,21 @@ func StorageFacts(ctx context.Context, from client.Reader, options setup.Workspa
 }
 
 // Volume returns a namespace's volume, or why it has none. If the cache has none, it reads live, because a claim that finds none fails for good.
-func Volume(ctx context.Context, in setup.Clusters, namespace string) (lifecycle.Storage, error) {
+func Volume(ctx context.Context, in setup.Clusters, namespace string) (workspacerules.Storage, error) {
 	facts, err := StorageFacts(ctx, in.Host, in.Workspaces, namespace)
 	if err == nil && facts.Claim == nil {
 		facts, err = StorageFacts(ctx, in.Host.Live, in.Workspaces, namespace)
 	}
 	if err != nil {
-		return lifecycle.Storage{}, err
+		return workspacerules.Storage{}, err
 	}
-	return lifecycle.StorageOf(facts), nil
+	return workspacerules.StorageOf(facts), nil
 }
 
 // CreateVolume creates the volume of a Workspace, and returns the storage that its namespace has afterwards. A failure is part of that result and
 // not an error, so that it does not hold up the claims that need no volume.
-func CreateVolume(ctx context.Context, in setup.Clusters, workspace *omniav1alpha1.Workspace) lifecycle.Storage {
-	facts := lifecycle.StorageFacts{
+func CreateVolume(ctx context.Context, in setup.Clusters, workspace *omniav1alpha1.Workspace) workspacerules.Storage {
+	facts := workspacerules.StorageFacts{
 		Namespace: workspace.Spec.Namespace.Name, Provision: true, Scoped: in.Workspaces.ContentScoped,
 		Workspaces: omniav1alpha1.WorkspaceList{Items: []omniav1alpha1.Workspace{*workspace}},
 	}
@@ -56,17 +56,17 @@ func CreateVolume(ctx context.Context, in setup.Clusters, workspace *omniav1alph
 	}
 	switch {
 	case apierrors.IsAlreadyExists(err):
-		return lifecycle.StorageOf(facts)
+		return workspacerules.StorageOf(facts)
 	case err != nil:
-		return lifecycle.AwaitedStorage("PersistentVolumeClaim %s cannot be created: %v", lifecycle.VolumeName(facts.Namespace), err)
+		return workspacerules.AwaitedStorage("PersistentVolumeClaim %s cannot be created: %v", workspacerules.VolumeName(facts.Namespace), err)
 	}
 	klog.FromContext(ctx).Info("Created a workspace volume", "persistentVolumeClaim", klog.KObj(volume))
 	facts.Claim = volume
-	return lifecycle.StorageOf(facts)
+	return workspacerules.StorageOf(facts)
 }
 
 // EnsureVolume finds a namespace's volume, and creates it if it is missing and the server may.
-func EnsureVolume(ctx context.Context, in setup.Clusters, namespace string) (lifecycle.Storage, error) {
+func EnsureVolume(ctx context.Context, in setup.Clusters, namespace string) (workspacerules.Storage, error) {
 	storage, err := Volume(ctx, in, namespace)
 	if storage.CreateFor != nil {
 		return CreateVolume(ctx, in, storage.CreateFor), nil

@@ -16,6 +16,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/buildrules"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/sandboxes/internal/step"
 )
@@ -99,7 +100,7 @@ func factsOf(claim *v1alpha1.SandboxClaim) step.Claim {
 		Snapshot:  claim.Snapshot(),
 		Saved:     claim.Status.SnapshotRef != nil,
 		Suspended: lifecycle.WantsNoPod(claim),
-		Builds:    lifecycle.BuildOfSession(claim.Spec.SessionID) != "",
+		Builds:    buildrules.BuildOfSession(claim.Spec.SessionID) != "",
 		Hosts:     claim.Status.Hosts,
 	}
 }

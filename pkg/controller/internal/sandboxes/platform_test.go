@@ -11,7 +11,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup/setuptest"
 )
 
@@ -110,5 +110,5 @@ func TestVolumeIsRefused_TheProvisionerIsQuoted_WithWhatToSet(t *testing.T) {
 func TestVolumeIsSlow_NobodyIsToldToDeleteIt(t *testing.T) {
 	const slow = "rpc error: code = DeadlineExceeded desc = still creating"
 	assert.Equal(t, "the workspace volume is not provisioned yet: "+slow,
-		lifecycle.VolumeFailure(setuptest.Volume(), []corev1.Event{{Type: corev1.EventTypeWarning, Message: slow}}))
+		workspacerules.VolumeFailure(setuptest.Volume(), []corev1.Event{{Type: corev1.EventTypeWarning, Message: slow}}))
 }

@@ -17,7 +17,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/proxies"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/sandboxes/internal/cleaning"
@@ -138,7 +138,7 @@ func notReadyFirst(s *v1alpha1.Sandbox, listed bool) int {
 	if s.Spec.TerminationGracePeriodSeconds != nil && !s.AtRest() { // its agent was revoked
 		return setup.HighPriority
 	}
-	if lifecycle.IsFree(s) || listed && s.Status.Phase == v1alpha1.SandboxReady && s.DeletionTimestamp == nil {
+	if scheduling.IsFree(s) || listed && s.Status.Phase == v1alpha1.SandboxReady && s.DeletionTimestamp == nil {
 		return setup.LowPriority
 	}
 	return setup.NormalPriority

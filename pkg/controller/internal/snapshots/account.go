@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/snapshotrules"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
 
@@ -40,16 +40,16 @@ func (r *Reconciler) account(ctx context.Context, snapshot *v1alpha1.SandboxSnap
 }
 
 func (r *Reconciler) usageBeside(ctx context.Context,
-	snapshot *v1alpha1.SandboxSnapshot) (lifecycle.SnapshotUsage, error) {
+	snapshot *v1alpha1.SandboxSnapshot) (snapshotrules.SnapshotUsage, error) {
 	var list v1alpha1.SandboxSnapshotList
 	var claims v1alpha1.SandboxClaimList
 	err := r.Own.List(ctx, &list, client.InNamespace(snapshot.Namespace), client.UnsafeDisableDeepCopy)
 	all := setup.Pointers(list.Items)
-	if slices.ContainsFunc(all, lifecycle.IsEvictable) {
+	if slices.ContainsFunc(all, snapshotrules.IsEvictable) {
 		err = r.Own.List(ctx, &claims, client.InNamespace(snapshot.Namespace), client.UnsafeDisableDeepCopy)
 	}
 	if err != nil {
-		return lifecycle.SnapshotUsage{}, fmt.Errorf("measuring the snapshots of %s: %w", snapshot.Namespace, err)
+		return snapshotrules.SnapshotUsage{}, fmt.Errorf("measuring the snapshots of %s: %w", snapshot.Namespace, err)
 	}
-	return lifecycle.UsageBeside(snapshot, all, setup.Pointers(claims.Items)), nil
+	return snapshotrules.UsageBeside(snapshot, all, setup.Pointers(claims.Items)), nil
 }

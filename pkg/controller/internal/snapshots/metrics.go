@@ -8,7 +8,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/snapshotrules"
 	servermetrics "github.com/altairalabs/omnia-sandboxes/internal/server/metrics"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
@@ -35,7 +35,7 @@ func (r *Reconciler) collect(set setup.SetGauge) {
 	used := map[string]int64{}
 	var fullest int64
 	for _, snapshot := range setup.Pointers(all.Items) {
-		if lifecycle.IsEvictable(snapshot) { // a full cache is no cause for an alert
+		if snapshotrules.IsEvictable(snapshot) { // a full cache is no cause for an alert
 			continue
 		}
 		used[snapshot.Namespace] += snapshot.Status.Bytes

@@ -28,6 +28,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/snapshotrules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/metrics"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
@@ -160,8 +161,8 @@ func (r *Reconciler) recordOmitted(snapshot *v1alpha1.SandboxSnapshot) {
 	})
 }
 
-func (r *Reconciler) facts(snapshot *v1alpha1.SandboxSnapshot) lifecycle.SnapshotFacts {
-	return lifecycle.SnapshotFacts{Snapshot: snapshot, Limits: r.Snapshots.SnapshotLimits, Now: r.Clock.Now()}
+func (r *Reconciler) facts(snapshot *v1alpha1.SandboxSnapshot) snapshotrules.SnapshotFacts {
+	return snapshotrules.SnapshotFacts{Snapshot: snapshot, Limits: r.Snapshots.SnapshotLimits, Now: r.Clock.Now()}
 }
 
 func (r *Reconciler) write(ctx context.Context, snapshot *v1alpha1.SandboxSnapshot, status v1alpha1.SandboxSnapshotStatus) error {
@@ -204,7 +205,7 @@ func (r *Reconciler) deleteSuperseded(ctx context.Context, snapshot *v1alpha1.Sa
 	}
 	var named v1alpha1.SandboxSnapshotList
 	err := r.Own.List(ctx, &named, client.InNamespace(snapshot.Namespace), client.MatchingFields{byName: snapshot.Spec.Name})
-	_, superseded := lifecycle.SplitSuperseded(setup.Pointers(named.Items))
+	_, superseded := snapshotrules.SplitSuperseded(setup.Pointers(named.Items))
 	for _, older := range superseded {
 		err = errors.Join(err, client.IgnoreNotFound(r.Own.Delete(ctx, older, client.Preconditions{UID: &older.UID})))
 	}
@@ -253,12 +254,12 @@ func (r *Reconciler) finalize(ctx context.Context, snapshot *v1alpha1.SandboxSna
 	if _, kept := r.replaced.Get(snapshot.UID); kept {
 		return reconcile.Result{RequeueAfter: replacementTime}, nil
 	}
-	if wait := lifecycle.UntilArchiveSettles(snapshot, r.Clock.Now()); wait > 0 {
+	if wait := snapshotrules.UntilArchiveSettles(snapshot, r.Clock.Now()); wait > 0 {
 		return reconcile.Result{RequeueAfter: wait}, nil
 	}
 	err := r.removeArchive(ctx, snapshot)
 	unreachable := errors.Is(err, setup.ErrNoSnapshotStore) || snapshotapi.CauseOf(err) == snapshotapi.Busy
-	if unreachable && lifecycle.NeverStored(snapshot) {
+	if unreachable && snapshotrules.NeverStored(snapshot) {
 		err = nil // a store that has never worked must not keep a namespace from being deleted
 	}
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/imageid"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/snapshotrules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/tasks"
@@ -114,7 +115,7 @@ func (r *Reconciler) findOrigin(ctx context.Context, snapshot *v1alpha1.SandboxS
 	if err := r.Own.Live.Get(ctx, named(snapshot.Spec.Origin.ClaimName), claim); client.IgnoreNotFound(err) != nil {
 		return source{}, err
 	}
-	if loss := lifecycle.OriginLoss(snapshot, claim); loss != "" {
+	if loss := snapshotrules.OriginLoss(snapshot, claim); loss != "" {
 		return source{}, &lifecycle.TransferFailure{Reason: v1alpha1.ReasonOriginLost, Message: loss}
 	}
 	s, pod := &v1alpha1.Sandbox{}, &corev1.Pod{}

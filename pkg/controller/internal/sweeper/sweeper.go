@@ -22,7 +22,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
 
@@ -78,7 +78,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 		if deleted, err := r.sweep(ctx, record); err != nil || deleted {
 			return reconcile.Result{}, err
 		}
-		r.due.Store(key, r.Clock.Now().Add(lifecycle.SweepInterval))
+		r.due.Store(key, r.Clock.Now().Add(workspacerules.SweepInterval))
 	}
 	if err := r.write(ctx, before, record); err != nil {
 		return reconcile.Result{}, err
@@ -94,7 +94,7 @@ func hasClaim(ctx context.Context, from client.Reader, key types.NamespacedName)
 // untilSweep is how long it is until a record is swept next. A new leader counts whole hours from each record's end, and so does not ask about all at once.
 func (r *Reconciler) untilSweep(record *v1alpha1.WorkspaceDirectory) time.Duration {
 	now := r.Clock.Now()
-	due, _ := r.due.LoadOrStore(client.ObjectKeyFromObject(record), now.Add(lifecycle.SweepInterval-now.Sub(record.Status.EndedAt.Time)%lifecycle.SweepInterval))
+	due, _ := r.due.LoadOrStore(client.ObjectKeyFromObject(record), now.Add(workspacerules.SweepInterval-now.Sub(record.Status.EndedAt.Time)%workspacerules.SweepInterval))
 	return due.(time.Time).Sub(now)
 }
 
@@ -104,7 +104,7 @@ func (r *Reconciler) sweep(ctx context.Context, record *v1alpha1.WorkspaceDirect
 	if err != nil {
 		klog.FromContext(ctx).Error(err, "Asking whether a session exists; its files stay", "workspaceDirectory", klog.KObj(record))
 	}
-	sweep := lifecycle.Sweep{Session: state, Retention: r.Workspaces.SessionRetention, Now: r.Clock.Now(), StoreSince: r.StoreSince}
+	sweep := workspacerules.Sweep{Session: state, Retention: r.Workspaces.SessionRetention, Now: r.Clock.Now(), StoreSince: r.StoreSince}
 	if !sweep.Decide(&record.Status) {
 		return false, nil
 	}
@@ -113,7 +113,7 @@ func (r *Reconciler) sweep(ctx context.Context, record *v1alpha1.WorkspaceDirect
 	if err := errors.Join(r.Confirm(ctx), r.Own.List(ctx, &versions, client.InNamespace(record.Namespace), client.UnsafeDisableDeepCopy)); err != nil {
 		return false, fmt.Errorf("confirming that nothing needs WorkspaceDirectory %s/%s: %w", record.Namespace, record.Name, err)
 	}
-	if (lifecycle.Files{Versions: setup.Pointers(versions.Items), Now: sweep.Now}).Needed().Has(record.Spec.SessionPath) {
+	if (workspacerules.Files{Versions: setup.Pointers(versions.Items), Now: sweep.Now}).Needed().Has(record.Spec.SessionPath) {
 		return false, nil
 	}
 	switch err := r.Own.Delete(ctx, record, setup.AsRead(record)); {
@@ -125,27 +125,27 @@ func (r *Reconciler) sweep(ctx context.Context, record *v1alpha1.WorkspaceDirect
 	return true, nil
 }
 
-var states = map[Answer]lifecycle.SessionState{
-	Held: lifecycle.SessionHeld, Unknowable: lifecycle.SessionUnknowable,
-	Missing: lifecycle.SessionMissing, Doubtful: lifecycle.SessionDoubtful,
+var states = map[Answer]workspacerules.SessionState{
+	Held: workspacerules.SessionHeld, Unknowable: workspacerules.SessionUnknowable,
+	Missing: workspacerules.SessionMissing, Doubtful: workspacerules.SessionDoubtful,
 }
 
 // sessionOf asks the session-api of the record's runtime.
-func (r *Reconciler) sessionOf(ctx context.Context, record *v1alpha1.WorkspaceDirectory) (lifecycle.SessionState, error) {
+func (r *Reconciler) sessionOf(ctx context.Context, record *v1alpha1.WorkspaceDirectory) (workspacerules.SessionState, error) {
 	runtime, err := setup.AgentRuntime(ctx, r.Host, types.NamespacedName{Namespace: record.Namespace, Name: record.Spec.AgentRuntimeRef.Name})
 	var all omniav1alpha1.WorkspaceList
 	if err := errors.Join(err, r.Host.List(ctx, &all, client.UnsafeDisableDeepCopy)); err != nil {
-		return lifecycle.SessionUnanswered, err
+		return workspacerules.SessionUnanswered, err
 	}
 	workspace, err := all.OwnerOf(record.Namespace)
 	if err != nil {
-		return lifecycle.SessionUnanswered, err
+		return workspacerules.SessionUnanswered, err
 	}
 	if workspace != nil && workspace.Invalid != "" || runtime != nil && runtime.Invalid != "" {
-		return lifecycle.SessionUnanswered, errors.New("the AgentRuntime or its Workspace is invalid, so its session-api is not known")
+		return workspacerules.SessionUnanswered, errors.New("the AgentRuntime or its Workspace is invalid, so its session-api is not known")
 	}
 	if workspace.SessionURL(runtime) == "" {
-		return lifecycle.SessionUnknowable, nil
+		return workspacerules.SessionUnknowable, nil
 	}
 	answer, err := r.ask(ctx, workspace.SessionURL(runtime), record.Spec.SessionID)
 	return states[answer], err

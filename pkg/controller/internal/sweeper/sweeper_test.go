@@ -14,7 +14,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup/setuptest"
 )
 
@@ -117,7 +117,7 @@ func TestSweeper_WithoutSessionAPI(t *testing.T) {
 		"the runtime cannot be read: stays": {func(w *world) { w.Fails["get AgentRuntime"] = assert.AnError }, never},
 		"a promotion needs its files: stays": {func(w *world) {
 			spec := v1alpha1.ProjectVersionSpec{Project: setuptest.Project, Directory: "sessions/a"}
-			w.Create(lifecycle.NextVersion(setuptest.Namespace, spec, nil, setuptest.Began))
+			w.Create(workspacerules.NextVersion(setuptest.Namespace, spec, nil, setuptest.Began))
 		}, never},
 	} {
 		t.Run(name, func(t *testing.T) {

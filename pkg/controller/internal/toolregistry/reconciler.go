@@ -15,7 +15,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/sandboxspec"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/lookup"
 )
@@ -58,7 +58,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 // report sets or removes the condition. It says whether the registry's status changed.
 func (r *Reconciler) report(registry *omniav1alpha1.ToolRegistry, classes map[v1alpha1.ClassReference]*v1alpha1.SandboxClassSpec) bool {
 	conditions := &registry.Status.Conditions
-	condition, applies := lifecycle.SandboxesValid(lifecycle.Registry{ToolRegistry: registry, Classes: classes})
+	condition, applies := sandboxspec.SandboxesValid(sandboxspec.Registry{ToolRegistry: registry, Classes: classes})
 	if !applies {
 		return apimeta.RemoveStatusCondition(conditions, omniav1alpha1.ConditionSandboxesValid)
 	}
@@ -70,7 +70,7 @@ func (r *Reconciler) report(registry *omniav1alpha1.ToolRegistry, classes map[v1
 func (r *Reconciler) classes(ctx context.Context, registry *omniav1alpha1.ToolRegistry) (map[v1alpha1.ClassReference]*v1alpha1.SandboxClassSpec, error) {
 	read := map[v1alpha1.ClassReference]*v1alpha1.SandboxClassSpec{}
 	for _, sandbox := range registry.Spec.Sandboxes {
-		ref := lifecycle.ClassOf(sandbox)
+		ref := sandboxspec.ClassOf(sandbox)
 		if _, known := read[ref]; known {
 			continue
 		}

@@ -18,7 +18,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/sandboxspec"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
 
@@ -82,6 +82,6 @@ func (r *Reconciler) namingAny(ctx context.Context, namespace string, such func(
 		return nil
 	}
 	return setup.Each(slices.DeleteFunc(found.Items, func(registry omniav1alpha1.ToolRegistry) bool {
-		return !slices.ContainsFunc(registry.Spec.Sandboxes, func(s omniav1alpha1.RegistrySandbox) bool { return such(lifecycle.ClassOf(s)) })
+		return !slices.ContainsFunc(registry.Spec.Sandboxes, func(s omniav1alpha1.RegistrySandbox) bool { return such(sandboxspec.ClassOf(s)) })
 	}))
 }

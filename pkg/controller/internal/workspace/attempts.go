@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 )
 
 // longestPause bounds the growing pause before an object is worked for again.
@@ -77,7 +77,7 @@ type batch struct {
 const maxBatchSize, maxBatch = 60 << 10, 500
 
 // add adds a directory if there is room for it, and it is of the same content as the others.
-func (b *batch) add(d lifecycle.Directory) {
+func (b *batch) add(d workspacerules.Directory) {
 	encoded, _ := json.Marshal(d.Path) // a text can always be encoded
 	if len(b.paths) == 0 || d.Content == b.content && len(b.paths) < maxBatch && b.size+len(encoded) <= maxBatchSize {
 		b.content, b.paths, b.owners, b.size = d.Content, append(b.paths, d.Path), append(b.owners, d.Owner.GetUID()), b.size+len(encoded)

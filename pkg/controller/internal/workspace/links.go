@@ -15,6 +15,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 )
 
@@ -49,7 +50,7 @@ func (p links) next(context.Context) (*hostobjects.WorkspaceJob, error) {
 	}
 	var gathered batch
 	for _, s := range checked {
-		gathered.add(lifecycle.Directory{Owner: s, Content: s.Spec.Workspace.Content, Path: lifecycle.DirectoryOf(s)})
+		gathered.add(workspacerules.Directory{Owner: s, Content: s.Spec.Workspace.Content, Path: lifecycle.DirectoryOf(s)})
 	}
 	return &hostobjects.WorkspaceJob{Command: p.command(), Task: task.Check{Content: gathered.content, Paths: gathered.paths}, For: gathered.owners}, nil
 }

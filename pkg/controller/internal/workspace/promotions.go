@@ -14,7 +14,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/handover"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/metrics"
@@ -56,7 +56,7 @@ func (p promotions) next(ctx context.Context) (*hostobjects.WorkspaceJob, error)
 		promote := p.files.PromotionTask(version, p.Workspaces.Limits)
 		promote.FinishOnly = promote.FinishOnly || refused ||
 			p.attempts[attemptKey{p.command(), version.UID}].deaths.Len() >= maxDeaths
-		if version.Spec.Diff || lifecycle.IsTransfer(version.Spec.Cause) {
+		if version.Spec.Diff || workspacerules.IsTransfer(version.Spec.Cause) {
 			promote.DiffFor = handover.Fingerprint(p.Keys().Oldest().DiffCertificate(string(version.UID)))
 		}
 		return &hostobjects.WorkspaceJob{Command: p.command(), Task: promote, For: []types.UID{version.UID}}, nil
@@ -80,9 +80,9 @@ func (p promotions) wants(pod *corev1.Pod) bool {
 }
 
 func (p promotions) report(ctx context.Context, objects []types.UID, obstacle string) error {
-	progress := lifecycle.Progress{Phase: v1alpha1.PromotionWaiting, Reason: v1alpha1.ReasonCannotStart, Message: obstacle}
+	progress := workspacerules.Progress{Phase: v1alpha1.PromotionWaiting, Reason: v1alpha1.ReasonCannotStart, Message: obstacle}
 	if obstacle == "" {
-		progress = lifecycle.Progress{
+		progress = workspacerules.Progress{
 			Phase: v1alpha1.PromotionRunning, Reason: v1alpha1.ReasonPromoting, Message: fmt.Sprintf(
 				"pod %s is running the promotion", hostobjects.WorkspacePodName(p.command())),
 		}
@@ -90,12 +90,12 @@ func (p promotions) report(ctx context.Context, objects []types.UID, obstacle st
 	return p.setProgress(ctx, p.unended(objects), progress)
 }
 
-func (p promotions) setProgress(ctx context.Context, before *v1alpha1.ProjectVersion, to lifecycle.Progress) error {
+func (p promotions) setProgress(ctx context.Context, before *v1alpha1.ProjectVersion, to workspacerules.Progress) error {
 	if before == nil {
 		return nil
 	}
 	version := before.DeepCopy()
-	if lifecycle.SetProgress(version, to, p.files.Now); equality.Semantic.DeepEqual(before.Status, version.Status) {
+	if workspacerules.SetProgress(version, to, p.files.Now); equality.Semantic.DeepEqual(before.Status, version.Status) {
 		return nil
 	}
 	if to.Phase == v1alpha1.PromotionWaiting {
@@ -117,7 +117,7 @@ func (p promotions) ended(ctx context.Context, pod *corev1.Pod, answer *task.Ans
 		p.attempts[key] = attempt{setbacks: p.attempts[key].setbacks, deaths: p.attempts[key].deaths.Clone().Insert(pod.UID)}
 	}
 	p.setBack(p.command(), version.UID)
-	return p.setProgress(ctx, version, lifecycle.Progress{
+	return p.setProgress(ctx, version, workspacerules.Progress{
 		Phase: v1alpha1.PromotionWaiting, Reason: v1alpha1.ReasonInterrupted, Message: whyUnfinished(pod, answer) + "; a new pod will continue after a delay",
 	})
 }
@@ -166,7 +166,7 @@ func (p *pass) noteOnClaim(ctx context.Context, version *v1alpha1.ProjectVersion
 	err := p.Own.Get(ctx, client.ObjectKey{Namespace: p.namespace, Name: ref.Name}, before)
 	if err == nil && before.UID == ref.UID {
 		claim := before.DeepCopy()
-		lifecycle.NoteSync(&claim.Status, version)
+		workspacerules.NoteSync(&claim.Status, version)
 		err = p.Own.Status().Patch(ctx, claim, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
 	}
 	if client.IgnoreNotFound(err) != nil {

@@ -8,7 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
@@ -94,8 +94,8 @@ func (p *pass) countProposals() {
 		}
 	}
 	for _, version := range p.files.Versions {
-		if lifecycle.IsPending(version) {
-			counts[proposalGroup{version.Spec.Project, lifecycle.IsExpiring(version)}]++
+		if workspacerules.IsPending(version) {
+			counts[proposalGroup{version.Spec.Project, workspacerules.IsExpiring(version)}]++
 		}
 	}
 	p.proposals.Store(&counts)

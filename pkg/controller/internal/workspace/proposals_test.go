@@ -10,7 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup/setuptest"
 )
@@ -85,7 +85,7 @@ func TestProposal_IsSupersededOnlyByOtherChanges_AndItsOutcomeFollows(t *testing
 	first := w.proposes()
 	repeated := w.sync(beforeEnd)
 	assert.Equal(t, first, w.ends(repeated, proposed).ProposedIn)
-	assert.Equal(t, first, lifecycle.Outcome(repeated, w.Versions()).Name)
+	assert.Equal(t, first, workspacerules.Outcome(repeated, w.Versions()).Name)
 
 	var latest string
 	for _, text := range []string{"1", "2", "3", "4"} {
@@ -93,11 +93,11 @@ func TestProposal_IsSupersededOnlyByOtherChanges_AndItsOutcomeFollows(t *testing
 		latest = w.proposes()
 	}
 	w.goes(first, &v1alpha1.ProjectVersion{})
-	assert.Equal(t, latest, lifecycle.Outcome(first, w.Versions()).Name)
+	assert.Equal(t, latest, workspacerules.Outcome(first, w.Versions()).Name)
 	assert.Equal(t, 1, w.gauge(proposalsDesc, setuptest.Namespace, project, "false"))
 
 	w.ends(w.decides(latest, v1alpha1.CauseRejection), v1alpha1.ReasonRejected)
-	assert.Equal(t, v1alpha1.ProposalRejected, lifecycle.Outcome(first, w.Versions()).Status.Proposal.State)
+	assert.Equal(t, v1alpha1.ProposalRejected, workspacerules.Outcome(first, w.Versions()).Status.Proposal.State)
 	assert.Empty(t, w.ends(w.sync(beforeEnd), promoted).ProposedIn, "what was rejected is not proposed again")
 	assert.Equal(t, original, w.tree(project))
 }

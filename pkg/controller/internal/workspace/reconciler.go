@@ -31,6 +31,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/lookup"
@@ -72,7 +73,7 @@ type pass struct {
 	*Reconciler
 	*memory
 	namespace    string
-	files        lifecycle.Files
+	files        workspacerules.Files
 	volume       *corev1.PersistentVolumeClaim
 	requeueAfter time.Duration
 }
@@ -120,7 +121,7 @@ func (p *pass) gather(ctx context.Context) error {
 			return fmt.Errorf("listing %T in namespace %s: %w", list, p.namespace, err)
 		}
 	}
-	p.files = lifecycle.Files{
+	p.files = workspacerules.Files{
 		Sandboxes: setup.Pointers(sandboxes.Items), Records: setup.Pointers(records.Items),
 		Versions: setup.Pointers(versions.Items), Projects: projects.Items, Now: p.Clock.Now(),
 	}
@@ -143,7 +144,7 @@ func (p *pass) gather(ctx context.Context) error {
 	if err != nil || !holdsFiles(facts.Claim) {
 		return err
 	}
-	storage := lifecycle.StorageOf(facts)
+	storage := workspacerules.StorageOf(facts)
 	if storage.Volume == nil {
 		return fmt.Errorf("finding the content of namespace %s: %s", p.namespace, storage.Verdict.Message)
 	}

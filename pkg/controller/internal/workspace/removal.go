@@ -16,6 +16,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
@@ -29,9 +30,9 @@ type removal struct{ *pass }
 func (removal) command() string { return task.CommandRemove }
 
 func (p removal) next(ctx context.Context) (*hostobjects.WorkspaceJob, error) {
-	removable := slices.DeleteFunc(p.files.Removable(), func(d lifecycle.Directory) bool { return p.paused(p.command(), d.Owner.GetUID()) })
-	due := func(d lifecycle.Directory) bool {
-		wait := lifecycle.RemovalWait(d, p.files.Now)
+	removable := slices.DeleteFunc(p.files.Removable(), func(d workspacerules.Directory) bool { return p.paused(p.command(), d.Owner.GetUID()) })
+	due := func(d workspacerules.Directory) bool {
+		wait := workspacerules.RemovalWait(d, p.files.Now)
 		p.requeueIn(wait)
 		return wait == 0
 	}
@@ -49,13 +50,13 @@ func (p removal) next(ctx context.Context) (*hostobjects.WorkspaceJob, error) {
 }
 
 // confirm gathers the directories that are removable by live reads too. A cache that lags behind must not cost anybody's files.
-func (p removal) confirm(ctx context.Context, removable []lifecycle.Directory) (batch, error) {
+func (p removal) confirm(ctx context.Context, removable []workspacerules.Directory) (batch, error) {
 	var gathered batch
 	var versions v1alpha1.ProjectVersionList
 	if err := errors.Join(p.Confirm(ctx), p.Own.Live.List(ctx, &versions, client.InNamespace(p.namespace))); err != nil {
 		return gathered, err
 	}
-	needed := lifecycle.Files{Versions: setup.Pointers(versions.Items), Now: p.files.Now}.Needed()
+	needed := workspacerules.Files{Versions: setup.Pointers(versions.Items), Now: p.files.Now}.Needed()
 	for _, directory := range removable {
 		inUse, err := p.sessionGoesOn(ctx, directory.Owner)
 		switch {
@@ -76,13 +77,13 @@ func (p removal) confirm(ctx context.Context, removable []lifecycle.Directory) (
 
 // deletedBeforeRestore says whether the owner is a record that a restored store has brought back while it was being deleted. Its session may have begun
 // again since, so the files are left, and counted as unowned.
-func (p removal) deletedBeforeRestore(owner lifecycle.Owner) bool {
+func (p removal) deletedBeforeRestore(owner workspacerules.Owner) bool {
 	record, isRecord := owner.(*v1alpha1.WorkspaceDirectory)
 	return isRecord && record.DeletionTimestamp.Time.Before(p.StoreSince)
 }
 
 // sessionGoesOn says whether the owner is a record whose directory a claim has, or may get. It is the only kind of directory whose name is used again.
-func (p removal) sessionGoesOn(ctx context.Context, owner lifecycle.Owner) (bool, error) {
+func (p removal) sessionGoesOn(ctx context.Context, owner workspacerules.Owner) (bool, error) {
 	if _, isRecord := owner.(*v1alpha1.WorkspaceDirectory); !isRecord {
 		return false, nil
 	}
@@ -145,7 +146,7 @@ func (p removal) noteUnowned(ctx context.Context, unowned []string) {
 }
 
 // release lets a deleted object go whose directory no longer exists.
-func (p *pass) release(ctx context.Context, owner lifecycle.Owner) error {
+func (p *pass) release(ctx context.Context, owner workspacerules.Owner) error {
 	after := owner.DeepCopyObject().(client.Object)
 	controllerutil.RemoveFinalizer(after, v1alpha1.FinalizerFiles)
 	return p.patch(ctx, owner, after)

@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup/setuptest"
 )
@@ -28,7 +28,7 @@ func TestRemoval_EndedSandboxes_OnePodRemovesTheirDirectoriesAndNoOther(t *testi
 	w.Delete("stopping", &v1alpha1.Sandbox{})
 	w.EndSandbox("a")
 	w.step()
-	assert.Equal(t, lifecycle.RemovalDelay, w.Now.Since(setuptest.Began))
+	assert.Equal(t, workspacerules.RemovalDelay, w.Now.Since(setuptest.Began))
 	w.EndSandbox("b")
 	w.Before["patch Sandbox"] = func(s client.Object) { assert.NoDirExists(t, w.path("sandboxes/"+s.GetName())) }
 	w.goes("a", &v1alpha1.Sandbox{})
@@ -45,8 +45,8 @@ func TestBatch_HoldsWhatFitsOneTask(t *testing.T) {
 	for length, want := range map[int]int{10: maxBatch, 1022: 60} {
 		var b batch
 		for range 600 {
-			b.add(lifecycle.Directory{Owner: &v1alpha1.Sandbox{}, Path: strings.Repeat("a", length)})
-			b.add(lifecycle.Directory{Owner: &v1alpha1.Sandbox{}, Path: "b", Content: "elsewhere"})
+			b.add(workspacerules.Directory{Owner: &v1alpha1.Sandbox{}, Path: strings.Repeat("a", length)})
+			b.add(workspacerules.Directory{Owner: &v1alpha1.Sandbox{}, Path: "b", Content: "elsewhere"})
 		}
 		assert.Len(t, b.owners, want)
 		assert.NotContains(t, b.paths, "b")

@@ -14,7 +14,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 )
 
 // unconfirmedTTL is how long a leader remembers a Sandbox whose pod was removed while it ran. It may be gone before its Final version is seen.
@@ -50,7 +50,7 @@ func (p *pass) recordUnconfirmed(ctx context.Context) (bool, error) {
 	var unrecorded *v1alpha1.Sandbox
 	for _, s := range p.files.Sandboxes {
 		switch _, seen := p.unconfirmed.Get(s.UID); {
-		case lifecycle.PodUnconfirmed(s.Status.Conditions):
+		case workspacerules.PodUnconfirmed(s.Status.Conditions):
 			if !seen {
 				p.unconfirmed.Set(s.UID, nil, unconfirmedTTL)
 			}
@@ -60,9 +60,9 @@ func (p *pass) recordUnconfirmed(ctx context.Context) (bool, error) {
 	}
 	for _, before := range p.files.Versions {
 		_, unconfirmed := p.unconfirmed.Get(before.Spec.AfterSandbox)
-		if unconfirmed && before.Spec.AfterSandbox != "" && !before.Status.Phase.Ended() && !lifecycle.PodUnconfirmed(before.Status.Conditions) {
+		if unconfirmed && before.Spec.AfterSandbox != "" && !before.Status.Phase.Ended() && !workspacerules.PodUnconfirmed(before.Status.Conditions) {
 			version := before.DeepCopy()
-			lifecycle.SetPodUnconfirmed(&version.Status.Conditions, p.files.Now)
+			workspacerules.SetPodUnconfirmed(&version.Status.Conditions, p.files.Now)
 			return true, p.patch(ctx, before, version)
 		}
 	}
@@ -70,6 +70,6 @@ func (p *pass) recordUnconfirmed(ctx context.Context) (bool, error) {
 		return false, nil
 	}
 	s := unrecorded.DeepCopy()
-	lifecycle.SetPodUnconfirmed(&s.Status.Conditions, p.files.Now)
+	workspacerules.SetPodUnconfirmed(&s.Status.Conditions, p.files.Now)
 	return true, client.IgnoreNotFound(p.Own.Status().Patch(ctx, s, client.MergeFromWithOptions(unrecorded, client.MergeFromWithOptimisticLock{})))
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
 
@@ -54,7 +55,7 @@ func Add(ctx context.Context, to setup.Clusters) error {
 		WatchesRawSource(watch(own, func(*v1alpha1.SandboxProject) bool { return true })).
 		WatchesRawSource(watch(host, func(pod *corev1.Pod) bool { return hostobjects.IsWorkspacePod(pod) })).
 		WatchesRawSource(watch(host, func(volume *corev1.PersistentVolumeClaim) bool {
-			return volume.Name == lifecycle.VolumeName(volume.Namespace)
+			return volume.Name == workspacerules.VolumeName(volume.Namespace)
 		})).
 		WatchesRawSource(source.Kind(host, &corev1.Pod{}, r.noteRemovedPods())).
 		Complete(r)

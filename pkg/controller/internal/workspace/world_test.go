@@ -21,7 +21,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup/setuptest"
@@ -240,7 +240,7 @@ func (w *world) sync(options ...option) string {
 		apply(&spec)
 	}
 	w.Now.Step(time.Second)
-	version := lifecycle.NextVersion(setuptest.Namespace, spec, w.Versions(), w.Now.Now())
+	version := workspacerules.NextVersion(setuptest.Namespace, spec, w.Versions(), w.Now.Now())
 	w.Create(version)
 	return version.Name
 }

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 )
 
 // maxProjectClaims is how many of a project's sandboxes are listed.
@@ -70,15 +70,15 @@ func (c *Console) projects(r *http.Request) (view, error) {
 
 func (c *Console) versionRow(ctx context.Context, version *v1alpha1.ProjectVersion) versionRow {
 	shown, path := versionRow{ProjectVersion: version}, pathOf("projects", version)
-	if lifecycle.IsPending(version) {
+	if workspacerules.IsPending(version) {
 		shown.Buttons = append(shown.Buttons, c.offer(ctx,
 			button{Label: "Review…", Path: path + "/review", Busy: busyComparing}, version, mayReview))
 	}
-	if lifecycle.Undoable(version) {
+	if workspacerules.Undoable(version) {
 		shown.Buttons = append(shown.Buttons, c.offer(ctx,
 			button{Label: "Undo…", Path: path + "/undo", Busy: busyComparing}, version, mayUndo))
 	}
-	if lifecycle.Retriable(version) {
+	if workspacerules.Retriable(version) {
 		shown.Buttons = append(shown.Buttons, c.offer(ctx,
 			button{Label: "Retry…", Path: path + "/retry", Busy: busyComparing}, version, mayRetry))
 	}

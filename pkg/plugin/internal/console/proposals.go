@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 )
 
@@ -30,7 +30,7 @@ func (d decision) LeavesOut(path string) bool { return slices.Contains(d.LeftOut
 func (c *Console) waitingProposals(ctx context.Context) (rows []versionRow, count int, problem string) {
 	versions, problem := c.versions.all(ctx)
 	for _, version := range slices.Backward(versions) {
-		if !lifecycle.IsPending(version) {
+		if !workspacerules.IsPending(version) {
 			continue
 		}
 		if count++; count <= maxProposals {

@@ -13,6 +13,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/explain"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/sandboxspec"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/lookup"
@@ -37,7 +38,7 @@ func OfClaim(ctx context.Context, c *cluster.Client, claim *v1alpha1.SandboxClai
 	}
 	runtime := &omniav1alpha1.AgentRuntime{}
 	runtimeErr := c.Get(ctx, claim.RuntimeName(), runtime)
-	if runtimeErr == nil && lifecycle.WaitsForPlace(claim) {
+	if runtimeErr == nil && lifecycle.WaitsForCapacity(claim) {
 		f.Siblings, runtimeErr = lookup.Claims(ctx, c, client.MatchingFields{"spec.agentRuntimeRef.name": runtime.Name})
 	}
 	if runtimeErr == nil {
@@ -91,5 +92,5 @@ func classFor(ctx context.Context, c *cluster.Client,
 	if err := c.Get(ctx, ref.Name, object); err != nil {
 		return nil, client.IgnoreNotFound(err)
 	}
-	return lifecycle.WithSettings(spec, lifecycle.CurrentSettings(claim)), nil
+	return sandboxspec.WithSettings(spec, lifecycle.CurrentSettings(claim)), nil
 }

@@ -11,7 +11,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
 )
 
@@ -62,7 +62,7 @@ func RuntimeAndRegistry(ctx context.Context, c *cluster.Client,
 		err = c.Get(ctx, ref.Name, registry)
 	}
 	if runtime.Spec.ToolRegistryRef == nil || apierrors.IsNotFound(err) {
-		return nil, nil, errors.New(lifecycle.RegistryMissing(runtime))
+		return nil, nil, errors.New(scheduling.RegistryMissing(runtime))
 	}
 	if registry.Invalid != "" {
 		return nil, nil, errors.New(registry.Invalid)

@@ -26,6 +26,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/acquirerules"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/sandboxspec"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/mounts"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/keys"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
@@ -255,7 +257,7 @@ func (a *acquisition) answerWith(ctx context.Context, claim *sandbox.SandboxClai
 	status := answer(claim, a.history.created == claim.UID)
 	nameCaller(ctx, &status)
 	if a.req.dryRun && a.history.want != nil {
-		status.Plan = restutil.Convert(lifecycle.PlanOf(a.history.want), v1alpha1.Convert_v1alpha1_SandboxPlan_To_sandbox_SandboxPlan)
+		status.Plan = restutil.Convert(sandboxspec.PlanOf(a.history.want), v1alpha1.Convert_v1alpha1_SandboxPlan_To_sandbox_SandboxPlan)
 	}
 	if a.req.dryRun || status.Phase != sandbox.PhaseBound {
 		return status, nil
@@ -311,7 +313,7 @@ func answer(claim *sandbox.SandboxClaim, created bool) sandbox.SandboxAcquireSta
 	switch {
 	case claim.Status.Phase == sandbox.PhaseBound:
 		status.Addresses = claim.Status.Addresses
-	case lifecycle.NeedsFixing(ready.Reason):
+	case acquirerules.NeedsFixing(ready.Reason):
 		status.RetryAfterSeconds = sandboxclaim.RetryUnfixedAfterSeconds
 	default:
 		status.RetryAfterSeconds = sandboxclaim.RetryAfterSeconds

@@ -9,6 +9,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/connections"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/sandboxspec"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
@@ -22,13 +23,13 @@ type SessionFinder func(ctx context.Context, name, version string) (*v1alpha1.Co
 // will do, and yet no change that was made before the call is missed.
 func (a *acquisition) bind(ctx context.Context, fresh *sandbox.SandboxClaim, version string) (*v1alpha1.SandboxSpec, []txn.Condition, error) {
 	fresh.Spec.Connections = nil
-	class, unchanged, err := a.classes(ctx, fresh.Namespace, lifecycle.ClassOf(a.req.sandbox), version)
+	class, unchanged, err := a.classes(ctx, fresh.Namespace, sandboxspec.ClassOf(a.req.sandbox), version)
 	if class == nil {
 		return nil, unchanged, err
 	}
 	read := &txn.Evidence{Unchanged: unchanged}
 	findSession := sandboxclaim.Remembering(ctx, read, a.sessions, version)
-	env := lifecycle.Environment{
+	env := sandboxspec.Environment{
 		Connections: sandboxclaim.Remembering(ctx, read, a.connections, version),
 		Sessions:    connections.Sessions{Find: findSession, Keys: a.keys(), Now: a.clock.Now()},
 		Seal:        a.keys().Newest(),
@@ -36,19 +37,19 @@ func (a *acquisition) bind(ctx context.Context, fresh *sandbox.SandboxClaim, ver
 	if class.FullRoot {
 		env.FullRootRefusal = lifecycle.FullRootRefusal(a.req.namespace, a.namespaceLabels())
 	}
-	asked := lifecycle.RequestOf(sandboxclaim.Versioned(fresh))
+	asked := sandboxspec.RequestOf(sandboxclaim.Versioned(fresh))
 	if env.Projects, err = projectsFor(ctx, a.workspaces, a.req.name, asked); err != nil {
 		return nil, nil, err
 	}
 	if !asked.Settings.NoNetwork {
 		asked.Connections = connections.Resolve(class, a.terms.owner, a.req.sandbox)
 	}
-	want, verdict := lifecycle.Resolve(class, asked, env)
+	want, verdict := sandboxspec.Resolve(class, asked, env)
 	if verdict.Reason == string(v1alpha1.StatusReasonUserNotVerified) { // only a perUser Connection needs the user
 		if err := a.addSubjects(ctx, asked.Connections, env.Connections); err != nil {
 			return nil, nil, err
 		}
-		want, verdict = lifecycle.Resolve(class, asked, env)
+		want, verdict = sandboxspec.Resolve(class, asked, env)
 	}
 	switch {
 	case read.Err != nil:

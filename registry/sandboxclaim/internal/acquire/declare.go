@@ -15,6 +15,9 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/accounting"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/acquirerules"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/sandboxspec"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/mounts"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/delegation"
@@ -94,7 +97,7 @@ func (a *acquisition) checkRecord(record *sandbox.WorkspaceDirectory) error {
 
 // withdrawMount deletes a claim whose declared mount was refused, so that the handle is as it was before. It refuses the call too, unless that
 // declares something else.
-func (a *acquisition) withdrawMount(ctx context.Context, claim *sandbox.SandboxClaim, facts lifecycle.AcquireFacts) error {
+func (a *acquisition) withdrawMount(ctx context.Context, claim *sandbox.SandboxClaim, facts acquirerules.AcquireFacts) error {
 	if err := a.workspaces.Directories.Revert(ctx, claim); err != nil {
 		return err
 	}
@@ -115,7 +118,7 @@ func (a *acquisition) endReplaced(ctx context.Context, claim *sandbox.SandboxCla
 	if a.req.replacesSession == "" || a.req.dryRun || a.history.endedReplaced || claim == nil {
 		return
 	}
-	if claim.Status.Phase != sandbox.PhaseBound && !lifecycle.WaitsForPlace(sandboxclaim.Versioned(claim)) {
+	if claim.Status.Phase != sandbox.PhaseBound && !lifecycle.WaitsForCapacity(sandboxclaim.Versioned(claim)) {
 		return
 	}
 	a.history.endedReplaced = true
@@ -134,7 +137,7 @@ func (a *acquisition) endReplaced(ctx context.Context, claim *sandbox.SandboxCla
 
 // projectsFor reads the projects that can affect a new claim. It refuses the claim if too many proposals are waiting.
 func projectsFor(ctx context.Context, w sandboxclaim.Workspaces, claim string,
-	asked lifecycle.Request) (lifecycle.Projects, error) {
+	asked sandboxspec.Request) (workspacerules.Projects, error) {
 	if !asked.NeedsProjects() {
 		return nil, nil
 	}

@@ -17,6 +17,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/accounting"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/connections"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/acquirerules"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/metrics"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/spans"
@@ -167,7 +169,7 @@ func (a *acquisition) createOnce(ctx context.Context, fresh *sandbox.SandboxClai
 		if err := a.waiters.Backlog.Admit(fresh.Namespace, a.req.key.runtime, a.terms.owner); err != nil && !with.joins {
 			return nil, err
 		}
-		lease, _ := lifecycle.ExtendWait(nil, a.req.leaseSeconds(), a.clock.Now())
+		lease, _ := acquirerules.ExtendWait(nil, a.req.leaseSeconds(), a.clock.Now())
 		a.history.lease = (*sandbox.WaitLease)(&lease)
 		from.Wait = a.history.lease
 	}
@@ -216,7 +218,7 @@ func sessionFull(limit lifecycle.Limit, claim *sandbox.SandboxClaim, limits life
 	if limit == lifecycle.LimitPerSession {
 		reason = v1alpha1.StatusReasonMaxPerSession
 	}
-	return refusal.New(reason, claim.Name, "%s", lifecycle.SessionIsFull(limit, sandboxclaim.Versioned(claim), limits))
+	return refusal.New(reason, claim.Name, "%s", scheduling.SessionIsFull(limit, sandboxclaim.Versioned(claim), limits))
 }
 
 // heldBySession says whether the claim is Queued for a limit of its session. That happens if claims were created by hand, or the limit was lowered.

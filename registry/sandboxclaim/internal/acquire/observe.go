@@ -8,6 +8,9 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/acquirerules"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/format1"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/sandboxspec"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/spans"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
@@ -94,9 +97,9 @@ func (a *acquisition) isOwn(claim *sandbox.SandboxClaim) bool {
 }
 
 // facts gathers what lifecycle.NextStep needs. It only reads.
-func (a *acquisition) facts(ctx context.Context, claim *sandbox.SandboxClaim) (lifecycle.AcquireFacts, error) {
-	facts := lifecycle.AcquireFacts{
-		Class: lifecycle.ClassOf(a.req.sandbox), Named: a.req.named, MustExist: a.req.mustExist, DryRun: a.req.dryRun, Renews: a.req.usedAt != nil,
+func (a *acquisition) facts(ctx context.Context, claim *sandbox.SandboxClaim) (acquirerules.AcquireFacts, error) {
+	facts := acquirerules.AcquireFacts{
+		Class: sandboxspec.ClassOf(a.req.sandbox), Named: a.req.named, MustExist: a.req.mustExist, DryRun: a.req.dryRun, Renews: a.req.usedAt != nil,
 		Vanished: a.history.vanished(), Recreated: a.history.recreated, Replaced: a.history.replaces != "", KeepSuspended: a.req.keepSuspended,
 		ByUID: a.req.uid != "", KeepsWaiting: a.req.keepWaiting,
 	}
@@ -142,6 +145,6 @@ func (a *acquisition) awaitsMigration(ctx context.Context) bool {
 		return false
 	}
 	of := a.req.key
-	old, err := a.claims.Cached(ctx, lifecycle.Format1Name(of.runtime, of.session, of.handle))
-	return err == nil && keyOf(old) == of && lifecycle.NeedsMigration(sandboxclaim.Versioned(old))
+	old, err := a.claims.Cached(ctx, format1.Name(of.runtime, of.session, of.handle))
+	return err == nil && keyOf(old) == of && format1.NeedsMigration(sandboxclaim.Versioned(old))
 }

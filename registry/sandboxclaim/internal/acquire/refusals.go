@@ -12,37 +12,38 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/acquirerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 )
 
 // refusal returns the error for a step that only refuses, and nil for any other step.
-func (a *acquisition) refusal(ctx context.Context, why lifecycle.AcquireStep, claim *sandbox.SandboxClaim, facts lifecycle.AcquireFacts) error {
+func (a *acquisition) refusal(ctx context.Context, why acquirerules.AcquireStep, claim *sandbox.SandboxClaim, facts acquirerules.AcquireFacts) error {
 	switch why {
-	case lifecycle.RefuseUnknown:
+	case acquirerules.RefuseUnknown:
 		return apierrors.NewNotFound(sandbox.Resource("sandboxclaims"), a.req.name)
-	case lifecycle.RefuseOtherKey:
+	case acquirerules.RefuseOtherKey:
 		return a.otherKey(ctx, claim)
-	case lifecycle.RefuseOtherClass:
+	case acquirerules.RefuseOtherClass:
 		return apierrors.NewConflict(sandbox.Resource("sandboxclaims"), claim.Name, fmt.Errorf(
 			"the claim was created by hand with %s %s, but the ToolRegistry names %s %s: delete the claim", claim.Spec.ClassRef.Kind, claim.Spec.ClassRef.Name, facts.Class.Kind, facts.Class.Name))
-	case lifecycle.RefuseOtherMount:
+	case acquirerules.RefuseOtherMount:
 		_, why := a.terms.mount.Accept(facts.Claim)
 		return refuseMount(a.req.name, why)
-	case lifecycle.RefuseDeleted:
+	case acquirerules.RefuseDeleted:
 		return ended(a.req.name, "it is being deleted")
-	case lifecycle.RefuseSuspended:
+	case acquirerules.RefuseSuspended:
 		return refusal.New(v1alpha1.StatusReasonSuspended, claim.Name,
 			"sandbox %s is suspended: connect to it with your own token or key, which resumes it", claim.Name)
-	case lifecycle.RefuseNotResumed:
+	case acquirerules.RefuseNotResumed:
 		return refusal.New(v1alpha1.StatusReasonResumeFailed, claim.Name,
 			"sandbox %s could not be resumed, and stays suspended: %s", claim.Name, lifecycle.ResumeFailure(facts.Claim))
-	case lifecycle.RefuseVanished:
+	case acquirerules.RefuseVanished:
 		return ended(a.req.name, "it was deleted twice while this call waited for it")
-	case lifecycle.RefuseFailed:
+	case acquirerules.RefuseFailed:
 		return sandboxFailed(claim)
-	case lifecycle.RefuseNoClaim:
+	case acquirerules.RefuseNoClaim:
 		return ended(a.req.name, "there is no claim for this handle")
 	default:
 		return nil

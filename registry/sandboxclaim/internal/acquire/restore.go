@@ -9,6 +9,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/snapshotrules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
@@ -25,7 +26,7 @@ func (a *acquisition) resolveSnapshot(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	current, _ := lifecycle.SplitSuperseded(all)
+	current, _ := snapshotrules.SplitSuperseded(all)
 	found := slices.IndexFunc(current, func(s *v1alpha1.SandboxSnapshot) bool { return s.IsCalled(settings.Snapshot) })
 	if found < 0 {
 		return a.snapshotNotFound()

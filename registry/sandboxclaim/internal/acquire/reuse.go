@@ -9,7 +9,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/accounting"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/acquirerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/reuse"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/jsonlog"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
@@ -32,7 +32,7 @@ func (a *acquisition) offerReuse(ctx context.Context, claim *sandbox.SandboxClai
 	if a.req.issueToken || access.CallerOf(ctx).Grant != nil {
 		versioned.Status.LastDisruption = nil
 	}
-	reusable := lifecycle.ReusableFor(versioned, a.terms.owner, a.clock.Now())
+	reusable := acquirerules.ReusableFor(versioned, a.terms.owner, a.clock.Now())
 	if reusable == 0 {
 		return
 	}
@@ -94,7 +94,7 @@ func (a *acquisition) usedAfterRelease(claim *sandbox.SandboxClaim) bool {
 }
 
 func (a *acquisition) releaseAfterUse(claim *sandbox.SandboxClaim) *metav1.MicroTime {
-	return lifecycle.ReleaseAfterUse(sandboxclaim.Versioned(claim), a.terms.owner, a.req.usedAt.Time)
+	return acquirerules.ReleaseAfterUse(sandboxclaim.Versioned(claim), a.terms.owner, a.req.usedAt.Time)
 }
 
 // renew records the use that the call reports. A release that was asked for after that use stays.

@@ -15,6 +15,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/accounting"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/acquirerules"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/sandboxspec"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/spans"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
@@ -57,7 +59,7 @@ func (a *acquisition) advance(ctx context.Context, watched *sandbox.SandboxClaim
 			return progress{}, err
 		}
 		watched = nil
-		step := lifecycle.NextStep(facts)
+		step := acquirerules.NextStep(facts)
 		if refused := a.refusal(ctx, step, claim, facts); refused != nil {
 			return progress{}, refused
 		}
@@ -73,7 +75,7 @@ func (a *acquisition) advance(ctx context.Context, watched *sandbox.SandboxClaim
 }
 
 // observe finds the handle's claim, which may be nil, and the facts about it.
-func (a *acquisition) observe(ctx context.Context, watched *sandbox.SandboxClaim) (claim *sandbox.SandboxClaim, facts lifecycle.AcquireFacts, err error) {
+func (a *acquisition) observe(ctx context.Context, watched *sandbox.SandboxClaim) (claim *sandbox.SandboxClaim, facts acquirerules.AcquireFacts, err error) {
 	if claim, err = a.find(ctx, watched); err != nil {
 		return nil, facts, err
 	}
@@ -98,37 +100,37 @@ func (a *acquisition) observe(ctx context.Context, watched *sandbox.SandboxClaim
 }
 
 // take carries out a step that is not a plain refusal.
-func (a *acquisition) take(ctx context.Context, step lifecycle.AcquireStep, claim *sandbox.SandboxClaim, facts lifecycle.AcquireFacts) (progress, error) {
+func (a *acquisition) take(ctx context.Context, step acquirerules.AcquireStep, claim *sandbox.SandboxClaim, facts acquirerules.AcquireFacts) (progress, error) {
 	switch step {
-	case lifecycle.StepAnswer:
+	case acquirerules.StepAnswer:
 		return progress{next: thenAnswer, claim: claim}, nil
-	case lifecycle.StepCreate:
+	case acquirerules.StepCreate:
 		return a.create(ctx, facts)
-	case lifecycle.StepUse:
+	case acquirerules.StepUse:
 		return a.use(ctx, claim)
-	case lifecycle.StepRenew:
+	case acquirerules.StepRenew:
 		renewed, err := a.renew(ctx, claim)
 		return progress{next: thenAnswer, claim: renewed}, err
-	case lifecycle.StepWait:
+	case acquirerules.StepWait:
 		return a.await(ctx, claim)
-	case lifecycle.StepNoteWait:
+	case acquirerules.StepNoteWait:
 		_, err := a.record(ctx, claim)
 		return progress{next: thenStep}, err
-	case lifecycle.StepWaitUntilGone:
+	case acquirerules.StepWaitUntilGone:
 		return progress{next: thenWait, blocked: stillBeingDeleted(a.req.name, claim)}, nil
-	case lifecycle.StepAwaitSuspension:
+	case acquirerules.StepAwaitSuspension:
 		return progress{next: thenWait, blocked: stillBeingSuspended(claim.Name)}, nil
-	case lifecycle.StepAwaitMigration:
+	case acquirerules.StepAwaitMigration:
 		return progress{next: thenPoll, blocked: stillBeingMigrated()}, nil
-	case lifecycle.StepReplace:
+	case acquirerules.StepReplace:
 		return progress{next: thenStep}, a.replace(ctx, claim)
-	case lifecycle.StepWithdrawMount:
+	case acquirerules.StepWithdrawMount:
 		return progress{next: thenStep}, a.withdrawMount(ctx, claim, facts)
-	case lifecycle.StepWithdrawImage:
+	case acquirerules.StepWithdrawImage:
 		return progress{}, a.withdrawImage(ctx, claim)
-	case lifecycle.StepWithdrawMember:
+	case acquirerules.StepWithdrawMember:
 		return progress{}, a.withdrawMember(ctx, claim)
-	case lifecycle.RefuseFull:
+	case acquirerules.RefuseFull:
 		return progress{}, a.refuseFull(ctx, claim, facts.Full)
 	default:
 		return progress{}, fmt.Errorf("acquire has no step %d", step)
@@ -185,7 +187,7 @@ func (a *acquisition) replace(ctx context.Context, claim *sandbox.SandboxClaim) 
 }
 
 // create creates the handle's claim.
-func (a *acquisition) create(ctx context.Context, facts lifecycle.AcquireFacts) (progress, error) {
+func (a *acquisition) create(ctx context.Context, facts acquirerules.AcquireFacts) (progress, error) {
 	asked := a.terms
 	if err := a.resolveSnapshot(ctx); err != nil {
 		return a.notCreated(ctx, err)
@@ -244,10 +246,10 @@ func (a *acquisition) newClaim() *sandbox.SandboxClaim {
 		},
 		Spec: v1alpha1.SandboxClaimSpec{
 			AgentRuntimeRef: &v1alpha1.AgentRuntimeReference{Name: a.req.key.runtime},
-			ClassRef:        lifecycle.ClassOf(a.req.sandbox),
+			ClassRef:        sandboxspec.ClassOf(a.req.sandbox),
 			SessionID:       a.req.key.session,
 			Handle:          a.req.key.handle,
-			TargetPath:      lifecycle.TargetPath(a.req.sandbox.TargetPath, a.terms.settings),
+			TargetPath:      sandboxspec.TargetPath(a.req.sandbox.TargetPath, a.terms.settings),
 			Mounts:          mounted,
 			DeclaredBy:      a.terms.mount.DeclaredBy,
 			RequestedBy:     (*v1alpha1.RequestedBy)(a.terms.requestedBy),

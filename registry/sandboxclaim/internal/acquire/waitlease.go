@@ -11,6 +11,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/accounting"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/acquirerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/metrics"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim/internal/claimmetrics"
@@ -34,22 +35,22 @@ func (a *acquisition) record(ctx context.Context, claim *sandbox.SandboxClaim) (
 	now := a.clock.Now()
 	current := (*v1alpha1.WaitLease)(claim.Status.Wait)
 	asksAgain := a.req.waitSeconds > 0 || current != nil // a claim that was created by hand gets no lease from a caller who does not wait
-	waits := a.history.waiting || asksAgain && lifecycle.WaitEndsSoon(current, a.req.leaseSeconds(), now)
-	_, longer := lifecycle.ExtendWait(current, a.req.leaseSeconds(), now)
+	waits := a.history.waiting || asksAgain && acquirerules.WaitEndsSoon(current, a.req.leaseSeconds(), now)
+	_, longer := acquirerules.ExtendWait(current, a.req.leaseSeconds(), now)
 	if asleep || waits && longer || claim.Status.ReleaseAt != nil {
 		cancelled := false
 		updated, err := a.claims.UpdateStatus(ctx, claim, func(fresh *sandbox.SandboxClaim) (bool, error) {
 			if err := sandboxclaim.Usable(fresh); err != nil {
 				return false, err
 			}
-			lease, longer := lifecycle.ExtendWait((*v1alpha1.WaitLease)(fresh.Status.Wait), a.req.leaseSeconds(), now)
+			lease, longer := acquirerules.ExtendWait((*v1alpha1.WaitLease)(fresh.Status.Wait), a.req.leaseSeconds(), now)
 			versioned := sandboxclaim.Versioned(fresh)
 			woken := !a.req.keepSuspended && lifecycle.Wake(versioned, a.clock.Now())
 			if woken {
 				a.req.lifetime.Set(&versioned.Status)
 			}
 			if a.req.keepWaiting {
-				lifecycle.KeepWaiting(versioned, now)
+				acquirerules.KeepWaiting(versioned, now)
 			}
 			sandboxclaim.CopyStatus(versioned, fresh)
 			longer = longer && (waits || woken)
@@ -96,7 +97,7 @@ func (a *acquisition) withdraw(ctx context.Context) {
 	}
 	lease := claim.Status.Wait
 	if lease == nil || !lease.RenewTime.Equal(&a.history.lease.RenewTime) ||
-		!lifecycle.Withdrawable(sandboxclaim.Versioned(claim)) {
+		!acquirerules.Withdrawable(sandboxclaim.Versioned(claim)) {
 		return
 	}
 	err = a.claims.Delete(ctx, claim, accounting.Because(accounting.Withdrawn, "its caller hung up while it was queued"))

@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/mounts"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
@@ -81,7 +81,7 @@ func pendingProposals(ctx context.Context, c *cluster.Client, directory string) 
 		return nil, err
 	}
 	pending := slices.DeleteFunc(versions.Items, func(v v1alpha1.ProjectVersion) bool {
-		return !lifecycle.IsPending(&v) || directory != "" && !mounts.Overlap(directory, v.Spec.Project)
+		return !workspacerules.IsPending(&v) || directory != "" && !mounts.Overlap(directory, v.Spec.Project)
 	})
 	slices.SortFunc(pending, func(a, b v1alpha1.ProjectVersion) int {
 		return a.Status.EndedAt.Compare(b.Status.EndedAt.Time)

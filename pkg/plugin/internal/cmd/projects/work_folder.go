@@ -21,6 +21,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/sandboxspec"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/lookup"
 )
@@ -128,7 +129,7 @@ func (w *workFolder) findSandbox(ctx context.Context, c *cluster.Client, runtime
 		return "", err
 	}
 	for _, declared := range registry.Spec.Sandboxes {
-		ref := lifecycle.ClassOf(declared)
+		ref := sandboxspec.ClassOf(declared)
 		object, class := lookup.EmptyClass(ref)
 		if err := c.Get(ctx, ref.Name, object); client.IgnoreNotFound(err) != nil {
 			return "", err

@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 )
 
@@ -27,7 +27,7 @@ func findNews(versions []v1alpha1.ProjectVersion, seen, pushed, user string) new
 	hasOtherCause := false
 	for i := range versions {
 		v := &versions[i]
-		if v.Spec.Number <= since || !lifecycle.Undoable(v) {
+		if v.Spec.Number <= since || !workspacerules.Undoable(v) {
 			continue
 		}
 		n.latest = max(n.latest, v.Spec.Number)

@@ -20,7 +20,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/connections"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/sandboxspec"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cli"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/lookup"
@@ -151,7 +151,7 @@ func (o *allowOptions) grantOf(ctx context.Context) (*grant, error) {
 	if err := o.checkUnshared(ctx, g); err != nil {
 		return nil, err
 	}
-	ref := lifecycle.ClassOf(g.declared)
+	ref := sandboxspec.ClassOf(g.declared)
 	g.class, g.spec = lookup.EmptyClass(ref)
 	if err := o.cluster.Get(ctx, ref.Name, g.class); err != nil {
 		return nil, fmt.Errorf("reading the class of sandbox %s: %w", g.declared.Name, err)
@@ -266,7 +266,7 @@ func (g *grant) bind(wanted []*v1alpha1.Connection) ([]change, error) {
 	}
 	var changes []change
 	if len(offered) > 0 {
-		ref := lifecycle.ClassOf(g.declared)
+		ref := sandboxspec.ClassOf(g.declared)
 		done := fmt.Sprintf("%s %s now offers %s", ref.Kind, ref.Name, strings.Join(offered, ", "))
 		changes = append(changes, change{g.class, classPatch, done})
 	}
@@ -285,7 +285,7 @@ func (g *grant) makeTransparent() (changes []change) {
 		changes = append(changes, change{object, client.RawPatch(types.MergePatchType, patch), done})
 	}
 	if !g.spec.TransparentNetwork {
-		ref := lifecycle.ClassOf(g.declared)
+		ref := sandboxspec.ClassOf(g.declared)
 		set(g.class, "transparentNetwork", fmt.Sprintf("%s %s now has a transparent network", ref.Kind, ref.Name))
 	}
 	for _, c := range g.bound {

@@ -14,7 +14,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 )
 
 //go:embed init.yaml.tmpl
@@ -57,7 +57,7 @@ func (o *initOptions) render(ctx context.Context) (*bytes.Buffer, error) {
 		}
 	}
 	// Omnia has its own volume. Without a cluster or the right to look, it is printed.
-	volume := lifecycle.VolumeName(o.cluster.Namespace)
+	volume := workspacerules.VolumeName(o.cluster.Namespace)
 	if o.HasWorkspace() && !o.HasOmnia && o.cluster.Get(ctx, volume, &corev1.PersistentVolumeClaim{}) != nil {
 		o.Volume = volume
 	}

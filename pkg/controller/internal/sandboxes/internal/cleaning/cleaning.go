@@ -15,6 +15,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/reuse"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/poduse"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
@@ -140,7 +141,7 @@ func (r *Step) advanceUse(ctx context.Context, w *step.Work) error {
 	facts := r.facts(w.Sandbox, w.Pod)
 	w.RequeueIn(keyRecheck)
 	if s := w.Sandbox; reuse.Idle(s) && s.Spec.Reuses > 0 {
-		facts.Cordoned = !s.Unclean() && lifecycle.IsFree(s) && r.isCordoned(ctx, w.Pod)
+		facts.Cordoned = !s.Unclean() && scheduling.IsFree(s) && r.isCordoned(ctx, w.Pod)
 		w.RequeueIn(setup.Recheck)
 	}
 	why, err := r.act(ctx, w, facts)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/reuse"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/metrics"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
@@ -33,7 +34,7 @@ func (r *Step) DiscardIfBlocked(needed step.Func) step.Func {
 // discardPod deletes a pod, so that its claim gets another. It first confirms the facts, because a cache that lags
 // behind can show the Sandbox and the pod in different uses.
 func (r *Step) discardPod(ctx context.Context, s *v1alpha1.Sandbox, pod *corev1.Pod, why *reuse.Discard) error {
-	if lifecycle.IsFree(s) {
+	if scheduling.IsFree(s) {
 		return r.discardSandbox(ctx, s, why)
 	}
 	stored := &v1alpha1.Sandbox{}

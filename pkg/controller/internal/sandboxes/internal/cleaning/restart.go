@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/reuse"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/sandboxes/internal/step"
@@ -22,7 +22,7 @@ const ByAwaitedPod = "awaited-pod"
 
 // AwaitedPod returns the runtime and class of a claim that would take a free pod.
 func AwaitedPod(o client.Object) []string {
-	if claim := o.(*v1alpha1.SandboxClaim); lifecycle.WaitsForPod(claim) {
+	if claim := o.(*v1alpha1.SandboxClaim); scheduling.WaitsForPod(claim) {
 		return []string{claim.RuntimeName() + "/" + claim.Spec.ClassRef.Name}
 	}
 	return nil
@@ -32,7 +32,7 @@ func AwaitedPod(o client.Object) []string {
 func (r *Step) awaitsNextClaim(ctx context.Context, w *step.Work) bool {
 	s := w.Sandbox
 	left := reuse.ClaimDelay - r.Clock.Since(reuse.FreedAt(s))
-	if left <= 0 || !lifecycle.IsFree(s) || !reuse.TakesOtherImages(s) {
+	if left <= 0 || !scheduling.IsFree(s) || !reuse.TakesOtherImages(s) {
 		return false
 	}
 	var waiting v1alpha1.SandboxClaimList

@@ -8,6 +8,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/canary"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/sandboxes/internal/step"
 )
@@ -65,7 +66,7 @@ func (r *Step) WaitsInVain(ctx context.Context, s *v1alpha1.Sandbox, pod *corev1
 	if heldBack == v1alpha1.ReasonEgressNotIsolated {
 		return r.Network.OnlyReport || !r.awaitsPolicy(s)
 	}
-	if s.Status.EgressAddress == "" || heldBack != v1alpha1.ReasonWaitingForEgressProxy && !lifecycle.IsFree(s) {
+	if s.Status.EgressAddress == "" || heldBack != v1alpha1.ReasonWaitingForEgressProxy && !scheduling.IsFree(s) {
 		return false
 	}
 	address, _ := r.proxies.Address(ctx, s) // reportAddresses returns the error

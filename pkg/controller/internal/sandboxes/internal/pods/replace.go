@@ -14,6 +14,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/imageid"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/reuse"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/sandboxes/internal/objects"
@@ -32,7 +33,7 @@ const (
 // replace creates another pod in place of a lost one, which is nil if it no longer exists.
 func (r *Step) replace(ctx context.Context, w *step.Work, lost *corev1.Pod) (*corev1.Pod, lifecycle.Obstacle, error) {
 	s := w.Sandbox
-	if lifecycle.IsFree(s) {
+	if scheduling.IsFree(s) {
 		obstacle, err := r.endFree(ctx, s, lost)
 		return nil, obstacle, err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/sandboxes/internal/step"
 )
@@ -60,7 +61,7 @@ func (r *Step) volumeFailure(ctx context.Context, w *step.Work) string {
 	}
 	w.RequeueIn(setup.Recheck)
 	events := r.PodEvents(ctx, w.Pod.Namespace, client.MatchingFields{"involvedObject.uid": string(volume.UID)})
-	return lifecycle.VolumeFailure(volume, events)
+	return workspacerules.VolumeFailure(volume, events)
 }
 
 // RememberLastState passes all events. Only the event of its deletion shows why a pod went, and whether it had begun.
