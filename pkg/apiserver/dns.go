@@ -7,16 +7,17 @@ import (
 	"slices"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 )
 
 // clusterDNS returns the configuration of the server's pod. A server outside the cluster knows none, because its
 // machine's is not that of pods.
-func (o *Options) clusterDNS() hostobjects.ClusterDNS {
+func (o *Options) clusterDNS() sandboxpod.ClusterDNS {
 	if o.Generic.CoreAPI.CoreAPIKubeconfigPath != "" {
-		return hostobjects.ClusterDNS{}
+		return sandboxpod.ClusterDNS{}
 	}
 	resolvConf, _ := os.ReadFile("/etc/resolv.conf") // without the file there are none
-	return hostobjects.ClusterDNSOf(string(resolvConf))
+	return sandboxpod.ClusterDNSOf(string(resolvConf))
 }
 
 // dnsPeers returns what --dns-peer names. Without the flag, it returns the known resolvers and these name servers.

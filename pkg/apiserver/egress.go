@@ -17,6 +17,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/egressproxy"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/version"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/canary"
@@ -122,7 +123,7 @@ func (o *EgressOptions) validate() []error {
 
 func (o *EgressOptions) forControllers(service string, resolver []hostobjects.DNSPeer) setup.Network {
 	return setup.Network{
-		ProxySettings: hostobjects.ProxySettings{Image: o.Image, Ranges: o.Ranges, TestHosts: o.TestHosts, Resolver: resolver, AnyUser: o.AnyUser},
+		ProxySettings: egressproxy.ProxySettings{Image: o.Image, Ranges: o.Ranges, TestHosts: o.TestHosts, Resolver: resolver, AnyUser: o.AnyUser},
 		ServiceName:   service, PodPort: int32(o.PodPort), OnlyReport: o.Isolation == isolationReport, Await: lifecycle.AwaitMode(o.Await),
 		PodEndpointCIDRs: o.PodEndpointCIDRs,
 	}

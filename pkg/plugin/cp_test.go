@@ -9,7 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 )
 
 func TestCp_RunsTarInThePod(t *testing.T) {
@@ -44,7 +44,7 @@ func TestCpAndShell_WithFullRoot_RunAsTheClasssUser(t *testing.T) {
 		s := w.others[0].(*v1alpha1.Sandbox)
 		s.Spec.Class = printedClass(t, "--full-root --e2b").Spec
 		s.Status.Phase = v1alpha1.SandboxReady
-		w.others = append(w.others, hostobjects.Pod(s, "box-0"))
+		w.others = append(w.others, sandboxpod.Pod(s, "box-0"))
 		w.run(line)
 		assert.Contains(t, w.calls(), "box-0 -- /.omnia/sandbox-tools exec -- ")
 		assert.NotRegexp(t, "box-0 -- [^/]", w.calls())

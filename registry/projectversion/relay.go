@@ -19,7 +19,7 @@ import (
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/workspacepod"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/keys"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/handover"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
@@ -119,15 +119,15 @@ func (r relay) await(ctx context.Context, version *sandbox.ProjectVersion, longe
 // dialPod connects to the pod that works on a version, once that has logged its key.
 func dialPod(ctx context.Context, pods corev1client.PodInterface, ring keys.Ring,
 	version *sandbox.ProjectVersion) (podConn, error) {
-	pod, err := pods.Get(ctx, hostobjects.WorkspacePodName(task.CommandPromote), metav1.GetOptions{})
+	pod, err := pods.Get(ctx, workspacepod.Name(task.CommandPromote), metav1.GetOptions{})
 	if err != nil {
 		return nil, err
 	}
-	if !slices.Contains(hostobjects.WorksFor(pod), version.UID) || pod.Status.Phase != corev1.PodRunning ||
+	if !slices.Contains(workspacepod.WorksFor(pod), version.UID) || pod.Status.Phase != corev1.PodRunning ||
 		pod.Status.PodIP == "" {
 		return nil, errNoOfferYet
 	}
-	log, err := pods.GetLogs(pod.Name, hostobjects.WorkspaceLog(pod)).Timeout(diffWait).MaxRetries(0).DoRaw(ctx)
+	log, err := pods.GetLogs(pod.Name, workspacepod.Log(pod)).Timeout(diffWait).MaxRetries(0).DoRaw(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("reading the log of pod %s: %w", pod.Name, err)
 	}

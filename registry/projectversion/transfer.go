@@ -16,7 +16,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/workspacepod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 )
 
@@ -94,7 +94,7 @@ func (r *TransferREST) Connect(ctx context.Context, name string, _ runtime.Objec
 			stop := context.AfterFunc(ctx, func() { _ = pod.Close() })
 			defer stop()
 			// After any failure one side sees a stream without its end, and the version says what went wrong.
-			_ = pod.SetDeadline(time.Now().Add(hostobjects.WorkspacePodDeadline))
+			_ = pod.SetDeadline(time.Now().Add(workspacepod.Deadline))
 			if _, err := io.Copy(pod, request.Body); err != nil {
 				_ = pod.CloseWrite() // Otherwise the pod would take that as a sign that its answer has arrived.
 			}

@@ -24,7 +24,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
@@ -45,7 +45,7 @@ func (s strategy) PrepareForCreate(_ context.Context, obj runtime.Object) {
 		box.Finalizers = append(box.Finalizers, v1alpha1.FinalizerHost)
 	}
 	box.Status = sandbox.SandboxStatus{
-		Phase: sandbox.SandboxPending, PodName: hostobjects.PodName(box.Name, 0),
+		Phase: sandbox.SandboxPending, PodName: sandboxpod.PodName(box.Name, 0),
 		Conditions: []metav1.Condition{{
 			Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse, ObservedGeneration: box.Generation,
 			LastTransitionTime: metav1.Time{Time: s.clock.Now()}, Reason: v1alpha1.ReasonCreating, Message: lifecycle.CreatingMessage,

@@ -8,7 +8,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/datavolumes"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 )
 
@@ -48,7 +48,7 @@ func infoOf(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) *v1alpha1.Sandbox
 }
 
 func sizeOf(class *v1alpha1.SandboxClassSpec) v1alpha1.SandboxSize {
-	limits := hostobjects.Limits(class)
+	limits := sandboxpod.Limits(class)
 	return v1alpha1.SandboxSize{
 		CPU:    limitOf(limits, corev1.ResourceCPU),
 		Memory: limitOf(limits, corev1.ResourceMemory),

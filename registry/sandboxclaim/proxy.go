@@ -18,7 +18,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/reuse"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/fairshare"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/keys"
@@ -209,7 +209,7 @@ func (r *ProxyREST) forward(w http.ResponseWriter, request *http.Request, claim 
 		return podNotReady(claim)
 	}
 	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "dial" {
-		err = fmt.Errorf("%w; check that a program listens there on all addresses: the readiness probe only tries %s", err, hostobjects.DescribeProbe(&s.Spec.Class))
+		err = fmt.Errorf("%w; check that a program listens there on all addresses: the readiness probe only tries %s", err, sandboxpod.DescribeProbe(&s.Spec.Class))
 	}
 	if err != nil {
 		return refusal.New(v1alpha1.StatusReasonPortUnreachable, claim.Name, "port %s of claim %s: %v", port, claim.Name, err)

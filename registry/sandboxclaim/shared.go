@@ -11,6 +11,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/mounts"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/keys"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
@@ -74,8 +76,8 @@ func PodAddresses(ctx context.Context, find PodFinder,
 		return nil, nil, fmt.Errorf("finding the pod of claim %s: %w", claim.Name, err)
 	}
 	versioned := Versioned(claim)
-	if err != nil || !s.IsFor(versioned) || !hostobjects.Serves(s, pod) ||
-		hostobjects.DisruptionPending(versioned, s, pod) {
+	if err != nil || !s.IsFor(versioned) || !sandboxpod.Serves(s, pod) ||
+		podstate.DisruptionPending(versioned, s, pod) {
 		return nil, nil, podNotReady(claim)
 	}
 	return s, hostobjects.Addresses(s, pod.Status.PodIP), nil

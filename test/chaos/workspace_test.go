@@ -18,7 +18,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/workspacepod"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
@@ -176,13 +176,13 @@ func (w *workspace) acquire(t *testing.T, session, name string) (*sandboxclient.
 func (w *workspace) awaitPod(t *testing.T, command, what string, wanted func(*corev1.Pod) bool) {
 	t.Helper()
 	framework.Eventually(t, framework.PodTimeout, what, func(ctx context.Context) (*corev1.Pod, error) {
-		return w.Kube.CoreV1().Pods(w.namespace).Get(ctx, hostobjects.WorkspacePodName(command), metav1.GetOptions{})
+		return w.Kube.CoreV1().Pods(w.namespace).Get(ctx, workspacepod.Name(command), metav1.GetOptions{})
 	}, wanted)
 }
 
 // deletePod deletes a workspace pod without grace, so that its process outlives the object.
 func (w *workspace) deletePod(ctx context.Context, command string) error {
-	return w.Kube.CoreV1().Pods(w.namespace).Delete(ctx, hostobjects.WorkspacePodName(command), *metav1.NewDeleteOptions(0))
+	return w.Kube.CoreV1().Pods(w.namespace).Delete(ctx, workspacepod.Name(command), *metav1.NewDeleteOptions(0))
 }
 
 // retry makes a call until it succeeds.

@@ -16,7 +16,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/workspacepod"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 )
 
@@ -90,7 +90,7 @@ type Volume struct {
 // VolumeOf waits for a Workspace's volume. It creates the PersistentVolumeClaim unless a server has, so that a project can be
 // there before the first sandbox.
 func (c *Cluster) VolumeOf(ctx context.Context, workspace *omniav1alpha1.Workspace) (Volume, error) {
-	claim, err := hostobjects.WorkspaceVolume(workspace, "")
+	claim, err := workspacepod.Volume(workspace, "")
 	if err != nil {
 		return Volume{}, err
 	}

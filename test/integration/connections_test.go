@@ -23,6 +23,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/hack/image"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/egressproxy"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/probepod"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
@@ -123,12 +125,12 @@ func TestConnection_FromARefusalThroughAPoolToNothingLeft(t *testing.T) {
 func TestServersOwnAccount_WritesOnlyProxiesTheProbeAndItsKeys(t *testing.T) {
 	w := newWorld(t, onFakeNodes)
 	server := client.NewDryRunClient(w.clientOf(framework.SystemNamespace, framework.ServerName))
-	p := &hostobjects.Proxy{Namespace: &metav1.ObjectMeta{Name: w.namespace, UID: "uid"}, Egress: &v1alpha1.SandboxEgress{Proxy: "egress-aaaaaaaaaaaaa"},
-		ProxySettings: hostobjects.ProxySettings{Image: framework.EgressImage}, Server: hostobjects.PodEndpoint{TargetPort: 8083}}
+	p := &egressproxy.Proxy{Namespace: &metav1.ObjectMeta{Name: w.namespace, UID: "uid"}, Egress: &v1alpha1.SandboxEgress{Proxy: "egress-aaaaaaaaaaaaa"},
+		ProxySettings: egressproxy.ProxySettings{Image: framework.EgressImage}, Server: hostobjects.PodEndpoint{TargetPort: 8083}}
 	probe := func() *corev1.Pod {
-		return hostobjects.PolicyProbe(framework.SystemNamespace, framework.ToolsImage, p.Server).Pod
+		return probepod.PolicyProbe(framework.SystemNamespace, framework.ToolsImage, p.Server).Pod
 	}
-	dns := hostobjects.DNSProbe(framework.SystemNamespace, framework.ToolsImage, p.Server, nil)
+	dns := probepod.DNSProbe(framework.SystemNamespace, framework.ToolsImage, p.Server, nil)
 	ofHost := func(proxy string) client.Object {
 		return changed(p.Service(""), func(s *corev1.Service) { s.Name = proxy + "-15" })
 	}

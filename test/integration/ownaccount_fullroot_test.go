@@ -18,6 +18,8 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/egressproxy"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
@@ -48,7 +50,7 @@ func newFullRootWorld(t *testing.T) *fullRootWorld {
 	box.Spec.Class = framework.MakeClass("").OnFakeNodes().With(framework.WithToolServer).Cluster().Spec.SandboxClassSpec
 	box.Spec.Class.FullRoot = true
 	box.Spec.ToolsImage = framework.ToolsImage
-	w.built = hostobjects.Pod(box, hostobjects.PodName(box.Name, 0))
+	w.built = sandboxpod.Pod(box, sandboxpod.PodName(box.Name, 0))
 	w.built.OwnerReferences = nil // nobody must delete it for its missing Sandbox
 	delete(w.built.Labels, v1alpha1.LabelSandboxUID)
 	w.labelNamespace("pod-security.kubernetes.io/enforce=privileged")
@@ -142,7 +144,7 @@ func (w *fullRootWorld) refusesMore(admissible func(*corev1.PodSpec)) {
 func (w *fullRootWorld) refusesADeployment() {
 	namespace := &corev1.Namespace{}
 	require.NoError(w.t, w.Client.Get(w.t.Context(), client.ObjectKey{Name: w.namespace}, namespace))
-	proxy := hostobjects.Proxy{Namespace: namespace, Egress: &v1alpha1.SandboxEgress{Proxy: "egress-aaaaaaaaaaaaa"}}
+	proxy := egressproxy.Proxy{Namespace: namespace, Egress: &v1alpha1.SandboxEgress{Proxy: "egress-aaaaaaaaaaaaa"}}
 	proxy.Image = framework.EgressImage
 	require.NoError(w.t, w.server.Create(w.t.Context(), proxy.Deployment()), "as the server builds it")
 

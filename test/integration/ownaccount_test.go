@@ -22,6 +22,8 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/workspacepod"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/keystore"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup/setuptest"
@@ -170,7 +172,7 @@ func TestServersOwnAccount_GetsNoOtherVolumeAndNoOtherLog(t *testing.T) {
 	require.NoError(t, err)
 	server, err := client.New(config, client.Options{Scheme: w.Client.Scheme(), DryRun: ptr.To(true)})
 	require.NoError(t, err)
-	volume, err := hostobjects.WorkspaceVolume(framework.MakeWorkspace(w.namespace), "")
+	volume, err := workspacepod.Volume(framework.MakeWorkspace(w.namespace), "")
 	require.NoError(t, err)
 	framework.Eventually(t, framework.Shortly, "the policy refuses a volume of another name", func(ctx context.Context) (bool, error) {
 		return apierrors.IsForbidden(server.Create(ctx, asNew(volume))), nil
@@ -189,7 +191,7 @@ func TestServersOwnAccount_GetsNoOtherVolumeAndNoOtherLog(t *testing.T) {
 	require.ErrorContains(t, server.Update(t.Context(), volume), "cannot update")
 	require.ErrorContains(t, server.Delete(t.Context(), volume), "cannot delete")
 
-	pod := hostobjects.WorkspacePod(volume, framework.ToolsImage, hostobjects.WorkspaceJob{Command: task.CommandPromote})
+	pod := workspacepod.Pod(volume, framework.ToolsImage, workspacepod.Job{Command: task.CommandPromote})
 	require.NoError(t, server.Create(t.Context(), pod.DeepCopy()), "as the server builds it")
 	pod.Spec.Volumes[0].PersistentVolumeClaim.ClaimName = "theirs"
 	require.ErrorContains(t, server.Create(t.Context(), pod), "beside its namespace's workspace volume")
@@ -206,7 +208,7 @@ func TestServersOwnAccount_WritesOnlyTheSecretsOfSessions(t *testing.T) {
 	ctx, server := t.Context(), client.NewDryRunClient(w.clientOf(framework.SystemNamespace, framework.ServerName))
 	session := framework.MakeSession("s", w.namespace, "coder")
 	session.UID = "uid"
-	secret := hostobjects.InputSecret(session, "namespace", "task", nil)
+	secret := sandboxpod.InputSecret(session, "namespace", "task", nil)
 	const notOurs = "this is no agent session's Secret"
 	theirs := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "their-aaaaaaaaaaaaa-omnia-token"}}
 	w.Create(t, theirs)
@@ -245,7 +247,7 @@ func TestServersOwnAccount_GivesABrowsersTokenOnlyToItsInitContainer(t *testing.
 	_, box := setuptest.Enrolment()
 	box.Namespace, box.UID = w.namespace, "uid"
 	with := func(change func(spec *corev1.PodSpec, identity *corev1.ProjectedVolumeSource)) *corev1.Pod {
-		pod := hostobjects.Pod(box, box.Name+"-0")
+		pod := sandboxpod.Pod(box, box.Name+"-0")
 		change(&pod.Spec, pod.Spec.Volumes[len(pod.Spec.Volumes)-1].Projected)
 		return pod
 	}
@@ -272,7 +274,7 @@ func TestServersOwnAccount_GivesAnAgentOnlyItsOwnSession(t *testing.T) {
 	ctx, server := t.Context(), client.NewDryRunClient(w.clientOf(framework.SystemNamespace, framework.ServerName))
 	box := &v1alpha1.Sandbox{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: hostobjects.Name("coder", "uid"), UID: "uid"}}
 	box.Spec.Class.Image, box.Spec.Agent = framework.SandboxImage, &v1alpha1.SandboxAgent{Delivery: v1alpha1.DeliverySecrets, Env: []string{"A"}}
-	pod := hostobjects.Pod(box, hostobjects.PodName(box.Name, 0))
+	pod := sandboxpod.Pod(box, sandboxpod.PodName(box.Name, 0))
 	pod.OwnerReferences = nil // nobody must delete it for its missing Sandbox
 	delete(pod.Labels, v1alpha1.LabelSandboxUID)
 	with := func(change func(*corev1.PodSpec)) *corev1.Pod {
@@ -290,7 +292,7 @@ func TestServersOwnAccount_GivesAnAgentOnlyItsOwnSession(t *testing.T) {
 		return fmt.Sprint(server.Create(ctx, with(func(p *corev1.PodSpec) { p.Containers[0].Name = "sandbox" }))), nil
 	}, func(said string) bool { return strings.Contains(said, "no token, Secret or ConfigMap") })
 	require.NoError(t, server.Create(ctx, pod.DeepCopy()), "as the server builds it")
-	other := corev1.LocalObjectReference{Name: hostobjects.InputSecretName(hostobjects.Name("coder", "other"))}
+	other := corev1.LocalObjectReference{Name: sandboxpod.InputSecretName(hostobjects.Name("coder", "other"))}
 	for name, forged := range map[string]*corev1.Pod{
 		"another session's Secret": mounting(corev1.VolumeProjection{Secret: &corev1.SecretProjection{LocalObjectReference: other}}),
 		"a ConfigMap":              mounting(corev1.VolumeProjection{ConfigMap: &corev1.ConfigMapProjection{LocalObjectReference: other}}),

@@ -21,7 +21,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/workspacepod"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/delegation/delegationtest"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
@@ -61,7 +61,7 @@ func newStorageWorld(t *testing.T) *world {
 // withoutDefaultStorageClass leaves the cluster without one, until restore is called or the test ends.
 func (w *world) withoutDefaultStorageClass() (restore func()) {
 	defaultClass := func(ctx context.Context) (string, error) {
-		volume, err := hostobjects.WorkspaceVolume(framework.MakeWorkspace(w.namespace), "")
+		volume, err := workspacepod.Volume(framework.MakeWorkspace(w.namespace), "")
 		require.NoError(w.t, err)
 		err = w.Client.Create(ctx, volume, client.DryRunAll)
 		return ptr.Deref(volume.Spec.StorageClassName, ""), err

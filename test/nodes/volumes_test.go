@@ -12,7 +12,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/hack/cluster/info"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/workspacepod"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
@@ -76,7 +76,7 @@ func TestDataVolume_OfOneNode_DrawsItsSandboxesThere(t *testing.T) {
 func TestDataVolume_TiedToAnotherNode_ReachesTheCallerByName(t *testing.T) {
 	t.Parallel()
 	w := newDataWorld(t)
-	claim, err := hostobjects.WorkspaceVolume(framework.MakeWorkspace(w.namespace), info.LocalStorageClass)
+	claim, err := workspacepod.Volume(framework.MakeWorkspace(w.namespace), info.LocalStorageClass)
 	require.NoError(t, err)
 	claim.Name = "disk"
 	claim.Spec.AccessModes = []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}

@@ -24,6 +24,8 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/policies"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/probepod"
 )
 
 // These addresses are only looked up in tables. Nothing is sent.
@@ -163,10 +165,10 @@ func TestEKS_AProxy_ReachesTheServerDNSAndPublicHosts(t *testing.T) {
 func TestEKS_ASandbox_ReachesEachAllowedPort_AndNoCanary(t *testing.T) {
 	s := sandbox("a")
 	s.Spec.Class.Egress = &v1alpha1.Egress{DNS: true, AllowedServices: []v1alpha1.AllowedService{{Name: "mirror", Ports: []int32{8080}}}}
-	rules, faults := hostobjects.Egress(s, map[types.NamespacedName]*corev1.Service{client.ObjectKeyFromObject(mirror()): mirror()}, autoModeDNS(t))
+	rules, faults := policies.Egress(s, map[types.NamespacedName]*corev1.Service{client.ObjectKeyFromObject(mirror()): mirror()}, autoModeDNS(t))
 	require.Empty(t, faults)
-	rules = append(rules, hostobjects.ToPodEndpoint(system, server.TargetPort, nil))
-	policy := hostobjects.NetworkPolicy(s, system, append(rules, hostobjects.ToProxyAddress(proxyIP)...))
+	rules = append(rules, policies.ToPodEndpoint(system, server.TargetPort, nil))
+	policy := policies.NetworkPolicy(s, system, append(rules, policies.ToProxyAddress(proxyIP)...))
 	byAddress := []string{proxyIP + ":443", proxyIP + ":80", mirrorIP + ":8080", nameServer + ":53"}
 	assertOnEKS(t, policy, append([]string{proxyIP + ":3128", server.IP + ":8083"}, byAddress...),
 		proxyIP+":3129", server.IP+":8084", server.IP+":443", mirrorIP+":9090", publicHost+":443")
@@ -175,7 +177,7 @@ func TestEKS_ASandbox_ReachesEachAllowedPort_AndNoCanary(t *testing.T) {
 
 func TestEKS_TheServerReachesItsCanary_AndTheProbeDoesNot(t *testing.T) {
 	assertOnEKS(t, find[networkingv1.NetworkPolicy](t, installation(t), "NetworkPolicy/sandbox-apiserver"), []string{"10.100.0.1:443", server.IP + ":8084"})
-	assertOnEKS(t, hostobjects.PolicyProbe(system, "tools", server).Policy, []string{server.IP + ":8083"}, server.IP+":8084")
+	assertOnEKS(t, probepod.PolicyProbe(system, "tools", server).Policy, []string{server.IP + ":8083"}, server.IP+":8084")
 }
 
 func TestEKS_EachPodHasAnOwner_AndRulesOfItsOwn(t *testing.T) {

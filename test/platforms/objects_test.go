@@ -20,6 +20,10 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/egressproxy"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/probepod"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/workspacepod"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 )
 
@@ -88,26 +92,26 @@ func sandbox(uid types.UID) *v1alpha1.Sandbox {
 }
 
 func sandboxPod(s *v1alpha1.Sandbox, platform hostobjects.Platform) *corev1.Pod {
-	pod := hostobjects.Pod(s, hostobjects.PodName(s.Name, 0))
+	pod := sandboxpod.Pod(s, sandboxpod.PodName(s.Name, 0))
 	platform.AdaptSandbox(pod, &s.Spec.Class)
 	return pod
 }
 
-func proxy() *hostobjects.Proxy {
-	return &hostobjects.Proxy{Namespace: &metav1.ObjectMeta{Name: tenant}, Egress: sandbox("a").Spec.Egress, Server: server}
+func proxy() *egressproxy.Proxy {
+	return &egressproxy.Proxy{Namespace: &metav1.ObjectMeta{Name: tenant}, Egress: sandbox("a").Spec.Egress, Server: server}
 }
 
-func proxyPod(p *hostobjects.Proxy) *corev1.Pod {
+func proxyPod(p *egressproxy.Proxy) *corev1.Pod {
 	return podOf(p.Deployment().Spec.Template, tenant, p.Egress.Proxy+"-5d8f7-x2k4q")
 }
 
 // directPods are those that the server creates itself, and not through a Deployment.
 func directPods() []*corev1.Pod {
 	volume := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: tenant}}
-	pods := []*corev1.Pod{hostobjects.WorkspacePod(volume, "tools", hostobjects.WorkspaceJob{Command: task.CommandPromote})}
-	for _, probe := range []hostobjects.Probe{
-		hostobjects.PolicyProbe(system, "tools", server), hostobjects.DNSProbe(system, "tools", server, nil),
-		hostobjects.UserNamespaceProbe(system, "tools", nil, false),
+	pods := []*corev1.Pod{workspacepod.Pod(volume, "tools", workspacepod.Job{Command: task.CommandPromote})}
+	for _, probe := range []probepod.Probe{
+		probepod.PolicyProbe(system, "tools", server), probepod.DNSProbe(system, "tools", server, nil),
+		probepod.UserNamespaceProbe(system, "tools", nil, false),
 	} {
 		probe.Own()
 		pods = append(pods, probe.Pod)

@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/groups"
 )
@@ -92,7 +92,7 @@ func (f Facts) settings() v1alpha1.SandboxSettings { return lifecycle.SettingsOf
 
 // sizeOf describes the limits of a class's sandboxes; empty if they have none.
 func sizeOf(class *v1alpha1.SandboxClassSpec) string {
-	limits := hostobjects.Limits(class)
+	limits := sandboxpod.Limits(class)
 	var parts []string
 	add := func(word string, name corev1.ResourceName) {
 		if limit, limited := limits[name]; limited {

@@ -15,7 +15,7 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-const dnsPort int32 = 53
+const DNSPort int32 = 53
 
 // DNSPeer is a DNS resolver of the cluster: pods of a namespace, or addresses, at one port by UDP and TCP.
 type DNSPeer struct {
@@ -65,7 +65,7 @@ func ParseDNSPeer(text string) (DNSPeer, error) {
 	}
 	namespace, selector, found := strings.Cut(who, "/")
 	if !found || len(validation.IsDNS1123Label(namespace)) > 0 {
-		return DNSPeer{}, fmt.Errorf("DNS peer %q: write NAMESPACE/LABEL-SELECTOR, such as kube-system/k8s-app=kube-dns, or a CIDR, with @PORT where it is not %d", text, dnsPort)
+		return DNSPeer{}, fmt.Errorf("DNS peer %q: write NAMESPACE/LABEL-SELECTOR, such as kube-system/k8s-app=kube-dns, or a CIDR, with @PORT where it is not %d", text, DNSPort)
 	}
 	pods, err := metav1.ParseToLabelSelector(selector)
 	if err == nil && len(pods.MatchLabels) == 0 && len(pods.MatchExpressions) == 0 {
@@ -74,13 +74,13 @@ func ParseDNSPeer(text string) (DNSPeer, error) {
 	if err != nil {
 		return DNSPeer{}, fmt.Errorf("DNS peer %q: reading its label selector: %w", text, err)
 	}
-	return DNSPeer{peer: networkingv1.NetworkPolicyPeer{PodSelector: pods, NamespaceSelector: inNamespace(namespace)}, port: port}, nil
+	return DNSPeer{peer: networkingv1.NetworkPolicyPeer{PodSelector: pods, NamespaceSelector: InNamespace(namespace)}, port: port}, nil
 }
 
 func cutPort(text string) (string, int32, error) {
 	who, given, found := strings.Cut(text, "@")
 	if !found {
-		return who, dnsPort, nil
+		return who, DNSPort, nil
 	}
 	port, err := strconv.Atoi(given)
 	if err != nil || len(validation.IsValidPortNum(port)) > 0 {
@@ -89,7 +89,7 @@ func cutPort(text string) (string, int32, error) {
 	return who, int32(port), nil
 }
 
-func (p DNSPeer) rule() networkingv1.NetworkPolicyEgressRule {
+func (p DNSPeer) Rule() networkingv1.NetworkPolicyEgressRule {
 	rule := networkingv1.NetworkPolicyEgressRule{To: []networkingv1.NetworkPolicyPeer{*p.peer.DeepCopy()}}
 	for _, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
 		rule.Ports = append(rule.Ports, networkingv1.NetworkPolicyPort{Protocol: ptr.To(protocol), Port: ptr.To(intstr.FromInt32(p.port))})

@@ -16,10 +16,10 @@ const (
 	// Audience is that of the tokens which the pod endpoint takes, and the Kubernetes API does not.
 	Audience = "omnia-sandboxes"
 
-	annotationServerCA = "sandbox.omnia/server-ca"
+	AnnotationServerCA = "sandbox.omnia/server-ca"
 )
 
-var identityMount = corev1.VolumeMount{Name: v1alpha1.IdentityVolume, MountPath: agentapi.IdentityDir, ReadOnly: true}
+var IdentityMount = corev1.VolumeMount{Name: v1alpha1.IdentityVolume, MountPath: agentapi.IdentityDir, ReadOnly: true}
 
 // PodEndpoint says how pods reach the server.
 type PodEndpoint struct {
@@ -30,21 +30,21 @@ type PodEndpoint struct {
 	CA string
 }
 
-// rule allows the port at any address, because no selector matches a server with hostNetwork.
-func (e PodEndpoint) rule() networkingv1.NetworkPolicyEgressRule {
-	return networkingv1.NetworkPolicyEgressRule{Ports: tcpPorts(e.TargetPort)}
+// Rule allows the port at any address, because no selector matches a server with hostNetwork.
+func (e PodEndpoint) Rule() networkingv1.NetworkPolicyEgressRule {
+	return networkingv1.NetworkPolicyEgressRule{Ports: TCPPorts(e.TargetPort)}
 }
 
-// identityVolume has the files by which a pod and the pod endpoint know each other. The pod needs the annotation annotationServerCA.
-func identityVolume() corev1.Volume {
-	return projected(identityMount.Name, []corev1.VolumeProjection{
+// IdentityVolume has the files by which a pod and the pod endpoint know each other. The pod needs the annotation annotationServerCA.
+func IdentityVolume() corev1.Volume {
+	return Projected(IdentityMount.Name, []corev1.VolumeProjection{
 		{ServiceAccountToken: &corev1.ServiceAccountTokenProjection{Audience: Audience, ExpirationSeconds: ptr.To[int64](3600), Path: rules.TokenFile}},
 		{DownwardAPI: &corev1.DownwardAPIProjection{Items: []corev1.DownwardAPIVolumeFile{{
-			Path: rules.CAFile, FieldRef: &corev1.ObjectFieldSelector{FieldPath: "metadata.annotations['" + annotationServerCA + "']"},
+			Path: rules.CAFile, FieldRef: &corev1.ObjectFieldSelector{FieldPath: "metadata.annotations['" + AnnotationServerCA + "']"},
 		}}}},
 	})
 }
 
-func projected(name string, sources []corev1.VolumeProjection) corev1.Volume {
+func Projected(name string, sources []corev1.VolumeProjection) corev1.Volume {
 	return corev1.Volume{Name: name, VolumeSource: corev1.VolumeSource{Projected: &corev1.ProjectedVolumeSource{Sources: sources}}}
 }

@@ -145,7 +145,7 @@ func ScheduleAsRoot(pod *corev1.Pod, nodes []Node, runtimeClass *nodev1.RuntimeC
 	switch {
 	case len(unable) == 0:
 	case len(unable) < len(nodes):
-		requireNodes(&pod.Spec, corev1.NodeSelectorOpNotIn, unable)
+		RequireNodes(&pod.Spec, corev1.NodeSelectorOpNotIn, unable)
 	case failure != "":
 		return lifecycle.UserNamespaceFails(failure)
 	default:
@@ -154,8 +154,8 @@ func ScheduleAsRoot(pod *corev1.Pod, nodes []Node, runtimeClass *nodev1.RuntimeC
 	return lifecycle.Obstacle{}
 }
 
-// requireNodes narrows a pod's node affinity to these nodes, or to all others.
-func requireNodes(pod *corev1.PodSpec, operator corev1.NodeSelectorOperator, nodes []Node) {
+// RequireNodes narrows a pod's node affinity to these nodes, or to all others.
+func RequireNodes(pod *corev1.PodSpec, operator corev1.NodeSelectorOperator, nodes []Node) {
 	requirement := corev1.NodeSelectorRequirement{Key: corev1.LabelHostname, Operator: operator}
 	for _, node := range nodes[:min(len(nodes), maxNamed)] {
 		requirement.Values = append(requirement.Values, node.Labels[corev1.LabelHostname])

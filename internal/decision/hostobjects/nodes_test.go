@@ -1,13 +1,13 @@
-package hostobjects
+package hostobjects_test
 
 import (
-	"testing"
-
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/internal/fixture"
 	"github.com/stretchr/testify/assert"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
-
-	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"testing"
 )
 
 func TestNodeOf_UserNamespaces(t *testing.T) {
@@ -34,7 +34,7 @@ func TestNodeOf_UserNamespaces(t *testing.T) {
 			node := &corev1.Node{Status: corev1.NodeStatus{NodeInfo: corev1.NodeSystemInfo{KernelVersion: "6.3"},
 				RuntimeHandlers: []corev1.NodeRuntimeHandler{handler("", ptr.To(true)), handler("runc", ptr.To(true))}}}
 			tt.change(&node.Status)
-			assert.Equal(t, tt.want, NodeOf(node).UserNamespaces)
+			assert.Equal(t, tt.want, hostobjects.NodeOf(node).UserNamespaces)
 		})
 	}
 }
@@ -45,16 +45,16 @@ func TestMayHaveUserNamespace(t *testing.T) {
 		want   bool
 	}{
 		"a plain class: yes":         {func(*v1alpha1.SandboxClassSpec) {}, true},
-		"with a scratch volume: yes": {func(c *v1alpha1.SandboxClassSpec) { c.Filesystem = everything().Filesystem }, true},
+		"with a scratch volume: yes": {func(c *v1alpha1.SandboxClassSpec) { c.Filesystem = fixture.Everything().Filesystem }, true},
 		"with a workspace: no": {func(c *v1alpha1.SandboxClassSpec) {
 			c.Filesystem = &v1alpha1.Filesystem{Workspace: &v1alpha1.WorkspaceMount{}}
 		}, false},
 		"it names a RuntimeClass: no": {func(c *v1alpha1.SandboxClassSpec) { c.RuntimeClassName = ptr.To("gvisor") }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			class := plain()
+			class := fixture.Plain()
 			tt.change(&class)
-			assert.Equal(t, tt.want, MayHaveUserNamespace(&class))
+			assert.Equal(t, tt.want, hostobjects.MayHaveUserNamespace(&class))
 		})
 	}
 }
@@ -62,52 +62,23 @@ func TestMayHaveUserNamespace(t *testing.T) {
 func TestAllHaveUserNamespaces(t *testing.T) {
 	agents := map[string]string{"pool": "agents"}
 	node := func(pool string, can bool) Node {
-		return Node{Labels: map[string]string{"pool": pool, "kubernetes.io/os": "linux"}, UserNamespaces: can}
+		return hostobjects.Node{Labels: map[string]string{"pool": pool, "kubernetes.io/os": "linux"}, UserNamespaces: can}
 	}
 	for name, tt := range map[string]struct {
 		nodes    []Node
 		selector map[string]string
 		want     bool
 	}{
-		"all can: yes":                              {[]Node{node("agents", true), node("others", true)}, nil, true},
-		"one cannot: no":                            {[]Node{node("agents", true), node("others", false)}, nil, false},
-		"one cannot, which is not selected: yes":    {[]Node{node("agents", true), node("others", false)}, agents, true},
-		"one can, which is not selected: no":        {[]Node{node("others", true), node("agents", false)}, agents, false},
-		"none is selected: no":                      {[]Node{node("others", true)}, agents, false},
+		"all can: yes":                              {[]hostobjects.Node{node("agents", true), node("others", true)}, nil, true},
+		"one cannot: no":                            {[]hostobjects.Node{node("agents", true), node("others", false)}, nil, false},
+		"one cannot, which is not selected: yes":    {[]hostobjects.Node{node("agents", true), node("others", false)}, agents, true},
+		"one can, which is not selected: no":        {[]hostobjects.Node{node("others", true), node("agents", false)}, agents, false},
+		"none is selected: no":                      {[]hostobjects.Node{node("others", true)}, agents, false},
 		"there are none, or they are not known: no": {nil, nil, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			pod := &corev1.Pod{Spec: corev1.PodSpec{NodeSelector: tt.selector}}
-			assert.Equal(t, tt.want, AllHaveUserNamespaces(NodesFor(pod, tt.nodes, nil)))
+			assert.Equal(t, tt.want, hostobjects.AllHaveUserNamespaces(hostobjects.NodesFor(pod, tt.nodes, nil)))
 		})
 	}
-}
-
-func inPools(pools ...string) *corev1.NodeAffinity {
-	required := &corev1.NodeSelector{}
-	for _, pool := range pools {
-		required.NodeSelectorTerms = append(required.NodeSelectorTerms, corev1.NodeSelectorTerm{
-			MatchExpressions: []corev1.NodeSelectorRequirement{{Key: "pool", Operator: corev1.NodeSelectorOpIn, Values: []string{pool}}},
-		})
-	}
-	return &corev1.NodeAffinity{RequiredDuringSchedulingIgnoredDuringExecution: required}
-}
-
-func TestScheduleAsRoot_NarrowsEachTermOfTheClassesAffinity(t *testing.T) {
-	node := func(pool string, can bool) Node {
-		return Node{Labels: map[string]string{"pool": pool, corev1.LabelHostname: pool}, UserNamespaces: can}
-	}
-	nodes, class := []Node{node("a", true), node("b", false), node("c", true)}, plain()
-	class.NodeAffinity = inPools("a", "b")
-	pod := newPod(boxOf(class))
-	assert.False(t, ScheduleAsRoot(pod, NodesFor(pod, nodes, nil), nil).Exists())
-	assert.Equal(t, nodes[:1], NodesFor(pod, nodes, nil))
-	assert.Equal(t, inPools("a", "b"), class.NodeAffinity, "the class is shared")
-}
-
-func TestPod_OnADisk_KeepsTheClassesAffinity(t *testing.T) {
-	pod := newPod(boxOf(everything()))
-	attachVolume(pod, v1alpha1.WorkspaceVolume{ClaimName: "disk"})
-	assert.Equal(t, everything().NodeAffinity, pod.Spec.Affinity.NodeAffinity)
-	assert.NotNil(t, pod.Spec.Affinity.PodAffinity)
 }

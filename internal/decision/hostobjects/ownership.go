@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/connections"
 )
 
 // OwnByNamespace makes the Namespace of this UID an owner of a pod, besides its Sandbox. Otherwise the garbage collector would delete the pods of
@@ -64,7 +65,7 @@ func sandboxOf(object metav1.Object) (name string, uid types.UID) {
 		return "", ""
 	}
 	uid = types.UID(object.GetLabels()[v1alpha1.LabelSandboxUID])
-	if uid == "" && object.GetLabels()[labelManagedBy] != serverName || ProxyOf(object) != "" {
+	if uid == "" && object.GetLabels()[LabelManagedBy] != ServerName || ProxyOf(object) != "" {
 		return "", ""
 	}
 	name = object.GetName()
@@ -80,7 +81,7 @@ func sandboxOf(object metav1.Object) (name string, uid types.UID) {
 // isName says whether a name could have been made by Name.
 func isName(name string) bool {
 	digits := name[strings.LastIndexByte(name, '-')+1:]
-	return len(digits) == nameDigits && strings.Trim(digits, "abcdefghijklmnopqrstuvwxyz234567") == ""
+	return len(digits) == NameDigits && strings.Trim(digits, "abcdefghijklmnopqrstuvwxyz234567") == ""
 }
 
 // LacksOwner says whether an existing pod lacks an owner reference that it was built with.
@@ -101,5 +102,13 @@ func hasOwner(object metav1.Object, uid types.UID) bool {
 // isSandbox says whether a reference is to a Sandbox, in any version of the group.
 func isSandbox(ref *metav1.OwnerReference) bool {
 	version, err := schema.ParseGroupVersion(ref.APIVersion)
-	return err == nil && ref.Kind == sandboxKind && version.Group == v1alpha1.GroupName
+	return err == nil && ref.Kind == SandboxKind && version.Group == v1alpha1.GroupName
+}
+
+// ProxyOf is the name of the egress proxy that an object belongs to; empty if it belongs to none.
+func ProxyOf(object metav1.Object) string {
+	if name := object.GetLabels()[v1alpha1.LabelSandboxUID]; strings.HasPrefix(name, connections.ProxyPrefix) && strings.HasPrefix(object.GetName(), name) {
+		return name
+	}
+	return ""
 }

@@ -21,7 +21,7 @@ func Service(s *v1alpha1.Sandbox) *corev1.Service {
 	for _, p := range s.Spec.Class.Ports {
 		ports = append(ports, corev1.ServicePort{Name: p.Name, Port: p.Port, Protocol: corev1.ProtocolTCP, TargetPort: intstr.FromInt32(p.Port)})
 	}
-	return &corev1.Service{ObjectMeta: meta(s, s.Name), Spec: corev1.ServiceSpec{Type: corev1.ServiceTypeClusterIP, Ports: ports}}
+	return &corev1.Service{ObjectMeta: ObjectMeta(s, s.Name), Spec: corev1.ServiceSpec{Type: corev1.ServiceTypeClusterIP, Ports: ports}}
 }
 
 // SameService says whether an existing Service is as it was built.
@@ -45,7 +45,7 @@ func EndpointSlice(s *v1alpha1.Sandbox, clusterIP string, pod *corev1.Pod) *disc
 		return nil
 	}
 	slice := &discoveryv1.EndpointSlice{
-		ObjectMeta:  meta(s, pod.Name),
+		ObjectMeta:  ObjectMeta(s, pod.Name),
 		AddressType: discoveryv1.AddressTypeIPv4,
 		Endpoints: []discoveryv1.Endpoint{{
 			Addresses:  []string{address.String()},
@@ -63,7 +63,7 @@ func EndpointSlice(s *v1alpha1.Sandbox, clusterIP string, pod *corev1.Pod) *disc
 		slice.Ports = append(slice.Ports, discoveryv1.EndpointPort{Name: ptr.To(p.Name), Port: ptr.To(p.Port), Protocol: ptr.To(corev1.ProtocolTCP)})
 	}
 	slice.Labels[discoveryv1.LabelServiceName] = s.Name
-	slice.Labels[discoveryv1.LabelManagedBy] = serverName
+	slice.Labels[discoveryv1.LabelManagedBy] = ServerName
 	slice.OwnerReferences = []metav1.OwnerReference{{APIVersion: "v1", Kind: "Pod", Name: pod.Name, UID: pod.UID}}
 	return slice
 }

@@ -17,6 +17,11 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/egressproxy"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/policies"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/workspacepod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/reuse"
@@ -126,7 +131,7 @@ func trimSandbox(s *v1alpha1.Sandbox) {
 
 // trimPolicy keeps the spec, because the controllers compare it with the spec that they want. Only the selector differs between sandboxes.
 func trimPolicy(policy *networkingv1.NetworkPolicy) {
-	hostobjects.LimitPolicy(policy)
+	policies.LimitPolicy(policy)
 	policy.ObjectMeta = trimMeta(&policy.ObjectMeta)
 	selector := policy.Spec.PodSelector
 	policy.Spec.PodSelector = metav1.LabelSelector{}
@@ -137,7 +142,7 @@ func trimPolicy(policy *networkingv1.NetworkPolicy) {
 
 // trimService keeps the type, the cluster IP, the selector and the ports, and all that is compared of the server's own Services.
 func trimService(service *corev1.Service) {
-	hostobjects.LimitService(service)
+	policies.LimitService(service)
 	own := hostobjects.SandboxName(service) != "" || hostobjects.ProxyOf(service) != ""
 	service.ObjectMeta = trimMeta(&service.ObjectMeta)
 	spec := service.Spec
@@ -151,10 +156,10 @@ func trimService(service *corev1.Service) {
 
 // trimDeployment drops a spec that is too large, which then counts as changed by somebody.
 func trimDeployment(d *appsv1.Deployment) {
-	uids := d.Annotations[hostobjects.AnnotationConnections]
+	uids := d.Annotations[egressproxy.AnnotationConnections]
 	d.ObjectMeta = trimMeta(&d.ObjectMeta)
 	if len(uids) <= maxMeta {
-		d.Annotations = map[string]string{hostobjects.AnnotationConnections: uids}
+		d.Annotations = map[string]string{egressproxy.AnnotationConnections: uids}
 	}
 	if d.Spec.Size() > maxMeta {
 		d.Spec = appsv1.DeploymentSpec{Replicas: d.Spec.Replicas}
@@ -182,15 +187,15 @@ func trimVolume(volume *corev1.PersistentVolumeClaim) {
 var ready = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}[:1:1]
 
 // evictable are the annotations of pods that the cluster autoscaler may evict. All of them share the map.
-var evictable = map[string]string{hostobjects.SafeToEvict: "true"}
+var evictable = map[string]string{sandboxpod.SafeToEvict: "true"}
 
 // trimPod keeps the node, the IPs, the phase, whether the pod is ready and, if it is not, why. It also keeps restarts, whether the pod may be evicted,
 // and whom a workspace pod works for.
 func trimPod(pod *corev1.Pod) {
-	old, mayBeEvicted := pod.Status, pod.Annotations[hostobjects.SafeToEvict] == evictable[hostobjects.SafeToEvict]
-	onLostNode := hostobjects.OnLostNode(pod)
+	old, mayBeEvicted := pod.Status, pod.Annotations[sandboxpod.SafeToEvict] == evictable[sandboxpod.SafeToEvict]
+	onLostNode := podstate.OnLostNode(pod)
 	worksFor := pod.Annotations[v1alpha1.AnnotationWorksFor]
-	ofStart, otherImage := hostobjects.StartAnnotations(pod), hostobjects.HasOtherImage(pod)
+	ofStart, otherImage := sandboxpod.StartAnnotations(pod), sandboxpod.HasOtherImage(pod)
 	spec := trimPodSpec(pod)
 	pod.ObjectMeta = trimMeta(&pod.ObjectMeta)
 	if mayBeEvicted {
@@ -200,7 +205,7 @@ func trimPod(pod *corev1.Pod) {
 		maps.Copy(ofStart, pod.Annotations)
 		pod.Annotations = ofStart
 	}
-	if hostobjects.IsWorkspacePod(pod) {
+	if workspacepod.IsWorkspacePod(pod) {
 		pod.Annotations = map[string]string{v1alpha1.AnnotationWorksFor: worksFor}
 	}
 	pod.Spec = spec
@@ -262,7 +267,7 @@ var anImageVolume = []corev1.Volume{{VolumeSource: corev1.VolumeSource{Image: &c
 // trimPodSpec keeps the node and the gates, and of a pod that is not ready, what its node needs for an image volume.
 func trimPodSpec(pod *corev1.Pod) corev1.PodSpec {
 	spec := corev1.PodSpec{NodeName: interned.Text(pod.Spec.NodeName), SchedulingGates: first(maxListed, pod.Spec.SchedulingGates)}
-	if hostobjects.HasImageVolume(pod) && !hostobjects.PodReady(pod) {
+	if sandboxpod.HasImageVolume(pod) && !hostobjects.PodReady(pod) {
 		spec.Volumes, spec.HostUsers = anImageVolume, pod.Spec.HostUsers
 	}
 	return spec
@@ -270,7 +275,7 @@ func trimPodSpec(pod *corev1.Pod) corev1.PodSpec {
 
 func noteworthy(containers []corev1.ContainerStatus, all bool) (out []corev1.ContainerStatus) {
 	for _, c := range containers {
-		if all || !c.Ready || c.RestartCount > 0 || hostobjects.LetStartUnisolated(c) {
+		if all || !c.Ready || c.RestartCount > 0 || podstate.LetStartUnisolated(c) {
 			out = append(out, corev1.ContainerStatus{
 				Name: c.Name, Ready: c.Ready, RestartCount: c.RestartCount, State: c.State, LastTerminationState: c.LastTerminationState,
 				ImageID: interned.Text(c.ImageID),

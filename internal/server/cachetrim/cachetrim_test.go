@@ -20,6 +20,7 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/policies"
 )
 
 func trim[T client.Object](t *testing.T, object T) T {
@@ -57,7 +58,7 @@ func TestWhatTheControllersRead_SurvivesTheTrim(t *testing.T) {
 	assert.Equal(t, whole.claim.Status, s.claim.Status)
 	assert.Equal(t, whole.sandbox.Spec, s.sandbox.Spec)
 	assert.Equal(t, whole.sandbox.Status, s.sandbox.Status)
-	assert.True(t, hostobjects.SameNetworkPolicy(hostobjects.NetworkPolicy(whole.sandbox, "sandbox-system", nil), s.policy))
+	assert.True(t, policies.SameNetworkPolicy(policies.NetworkPolicy(whole.sandbox, "sandbox-system", nil), s.policy))
 	assert.True(t, hostobjects.SameService(hostobjects.Service(whole.sandbox), s.service))
 	assert.True(t, hostobjects.SameEndpointSlice(hostobjects.EndpointSlice(whole.sandbox, s.service.Spec.ClusterIP, s.pod), s.slice))
 }

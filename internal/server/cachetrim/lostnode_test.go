@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 )
 
@@ -27,6 +27,6 @@ func TestTrimPod_NotReady_ItsSandboxBlamesTheNodeOnlyIfTheKubeletDidNotReportIt(
 			{Type: corev1.ContainersReady, Status: tt.containers},
 		}
 		trimPod(pod)
-		assert.Contains(t, lifecycle.Assess(lifecycle.Observed{Pod: hostobjects.ObservePod(pod)}).Message, tt.says)
+		assert.Contains(t, lifecycle.Assess(lifecycle.Observed{Pod: podstate.Observe(pod)}).Message, tt.says)
 	}
 }

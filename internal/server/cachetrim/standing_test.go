@@ -19,6 +19,8 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/policies"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 )
 
 var began = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
@@ -37,7 +39,7 @@ type standing struct {
 func standingClaim(t testing.TB, i int) standing {
 	t.Helper()
 	claim, sandbox := boundClaim(i), readySandbox(i)
-	policy, service, pod := hostobjects.NetworkPolicy(sandbox, "sandbox-system", nil), hostobjects.Service(sandbox), runningPod(sandbox, i)
+	policy, service, pod := policies.NetworkPolicy(sandbox, "sandbox-system", nil), hostobjects.Service(sandbox), runningPod(sandbox, i)
 	service.Spec.ClusterIP, service.Spec.ClusterIPs = clusterIP(i), []string{clusterIP(i)}
 	service.Spec.IPFamilies, service.Spec.IPFamilyPolicy = []corev1.IPFamily{corev1.IPv4Protocol}, ptr.To(corev1.IPFamilyPolicySingleStack)
 	service.Spec.SessionAffinity, service.Spec.InternalTrafficPolicy = corev1.ServiceAffinityNone, ptr.To(corev1.ServiceInternalTrafficPolicyCluster)
@@ -134,7 +136,7 @@ func readySandbox(i int) *v1alpha1.Sandbox {
 			ClaimRef: &v1alpha1.ClaimReference{Kind: v1alpha1.SandboxClaimKind, Name: claim.Name, UID: claim.UID},
 		},
 		Status: v1alpha1.SandboxStatus{
-			Phase: v1alpha1.SandboxReady, Addresses: claim.Status.Addresses, PodName: hostobjects.PodName(name, 0), NodeName: "node-17.example.test",
+			Phase: v1alpha1.SandboxReady, Addresses: claim.Status.Addresses, PodName: sandboxpod.PodName(name, 0), NodeName: "node-17.example.test",
 			ReadyAt: claim.Status.BoundAt, Conditions: claim.Status.Conditions[1:],
 		},
 	}
@@ -163,7 +165,7 @@ func quantities(cpu, memory string) corev1.ResourceList {
 func clusterIP(i int) string { return fmt.Sprintf("10.96.%d.%d", i/250, i%250+1) }
 
 func runningPod(s *v1alpha1.Sandbox, i int) *corev1.Pod {
-	pod := hostobjects.Pod(s, s.Status.PodName)
+	pod := sandboxpod.Pod(s, s.Status.PodName)
 	hostobjects.OwnByNamespace(pod, "0b9f6b1e-0000-4000-8000-000000000002")
 	made(pod, uid("f", i), writtenBy("sandbox-apiserver", "", builtFields), writtenBy("kubelet", "status", statusFields))
 	pod.Status = podStatus(i)

@@ -15,6 +15,8 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/egressproxy"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/keys"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/canary"
@@ -22,7 +24,7 @@ import (
 
 // Network has what the server's flags say about egress.
 type Network struct {
-	hostobjects.ProxySettings
+	egressproxy.ProxySettings
 	// ServiceName is the server's Service, and PodPort the port at which the server serves its pod endpoint.
 	ServiceName string
 	PodPort     int32
@@ -36,7 +38,7 @@ type Network struct {
 	// HasDNS is true if the server runs in a pod that has a name server.
 	HasDNS bool
 	// ClusterDNS is that pod's configuration.
-	ClusterDNS hostobjects.ClusterDNS
+	ClusterDNS sandboxpod.ClusterDNS
 }
 
 // ServerIP reads the address at which pods reach the server. It is empty, and there is an obstacle, if the server's Service does not lead them there.

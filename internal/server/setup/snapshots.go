@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/snapshotrules"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/reuse"
@@ -66,7 +66,7 @@ func ArchiveOf(snapshot client.Object) snapshotapi.Key {
 
 // ToolServerOf is hostobjects.SnapshotTarget with the ID that a reusable pod demands.
 func (c Clusters) ToolServerOf(s *v1alpha1.Sandbox, pod *corev1.Pod) (snapshotapi.Pod, lifecycle.ContainerImage, bool) {
-	target, image, runs := hostobjects.SnapshotTarget(s, pod)
+	target, image, runs := sandboxpod.SnapshotTarget(s, pod)
 	target.UseID = reuse.ID(s.Status.Use, c.Keys)
 	return target, image, runs
 }

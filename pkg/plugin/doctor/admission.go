@@ -17,6 +17,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/version"
 )
 
@@ -62,7 +63,7 @@ func (d *doctor) admissionBeforehand(ctx context.Context) (Check, error) {
 		ObjectMeta: metav1.ObjectMeta{Namespace: d.Namespace, Name: ownName, UID: ownName},
 		Spec:       v1alpha1.SandboxSpec{AgentRuntimeRef: &v1alpha1.AgentRuntimeReference{Name: ownName}, Class: d.class(image), ToolsImage: image},
 	}
-	pod := hostobjects.Pod(sandbox, hostobjects.PodName(ownName, 0))
+	pod := sandboxpod.Pod(sandbox, sandboxpod.PodName(ownName, 0))
 	hostobjects.Platform{Labels: d.PodLabels}.Adapt(&pod.ObjectMeta, &pod.Spec)
 	if len(d.PodLabels) > 0 {
 		d.report.Values["allPods"] = fields{"labels": d.PodLabels}

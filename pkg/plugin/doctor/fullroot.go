@@ -17,6 +17,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/explain"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 )
 
@@ -96,12 +97,12 @@ func (d *doctor) needsNoUserNamespace(class classInUse) bool {
 
 // pod returns the pod that the server would build for the class.
 func (c classInUse) pod() *corev1.Pod {
-	return hostobjects.Pod(&v1alpha1.Sandbox{
+	return sandboxpod.Pod(&v1alpha1.Sandbox{
 		ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace, Name: ownName, UID: ownName},
 		Spec: v1alpha1.SandboxSpec{
 			AgentRuntimeRef: &v1alpha1.AgentRuntimeReference{Name: ownName}, Class: *c.spec, ToolsImage: c.spec.Image,
 		},
-	}, hostobjects.PodName(ownName, 0))
+	}, sandboxpod.PodName(ownName, 0))
 }
 
 // namespaceFailure returns a failed check if the class's namespace forbids full root, and otherwise the zero value.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 )
 
@@ -89,7 +90,7 @@ func (d *doctor) awaitPods(ctx context.Context, app string) (ready *corev1.Pod, 
 		var events corev1.EventList
 		err := cmp.Or(d.Objects.List(ctx, &list, client.InNamespace(systemNamespace), client.MatchingLabels{labelName: app}),
 			d.Objects.List(ctx, &events, client.InNamespace(systemNamespace)))
-		pods := slices.DeleteFunc(list.Items, func(pod corev1.Pod) bool { return pod.DeletionTimestamp != nil || hostobjects.PodEnded(&pod) })
+		pods := slices.DeleteFunc(list.Items, func(pod corev1.Pod) bool { return pod.DeletionTimestamp != nil || podstate.Ended(&pod) })
 		if failure := pullFailure(pods); failure.Result == Failed {
 			return d.blame(checkImages, failure), true, err
 		}
@@ -118,7 +119,7 @@ func judgePods(app string, pods []corev1.Pod, events []corev1.Event) Check {
 			continue
 		}
 		ofVolume := warning(func(e corev1.Event) bool { return e.InvolvedObject.Kind == "PersistentVolumeClaim" })
-		seen := hostobjects.ObservePod(&pod)
+		seen := podstate.Observe(&pod)
 		if pod.Spec.NodeName == "" && (ofVolume != "" || strings.Contains(seen.Unschedulable, "unbound")) {
 			return failed(fmt.Sprintf("pod %s waits for its volume: %s", pod.Name, cmp.Or(ofVolume, seen.Unschedulable)),
 				"Give the cluster a default StorageClass that works, or install again with the chart's storage.className.")
@@ -144,7 +145,7 @@ func lastWords(pod *corev1.Pod) string {
 // pullFailure returns a failed check if one of the pods cannot get an image, and otherwise the zero value.
 func pullFailure(pods []corev1.Pod) Check {
 	for _, pod := range pods {
-		seen := hostobjects.ObservePod(&pod)
+		seen := podstate.Observe(&pod)
 		if slices.Contains([]string{"ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName"}, seen.WaitingReason) {
 			return failed(fmt.Sprintf("pod %s: %s", pod.Name, seen.WaitingMessage),
 				"Check the image name in the chart's images value. "+

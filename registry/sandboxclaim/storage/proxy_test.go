@@ -21,7 +21,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 )
 
 // proxied is a Bound claim whose port mcp answers with the path, and whose port web accepts no connection. The path /stream is never answered.
@@ -50,7 +50,7 @@ func newProxied(t *testing.T) proxied {
 	})
 	box := &v1alpha1.Sandbox{Spec: v1alpha1.SandboxSpec{ClaimRef: &v1alpha1.ClaimReference{UID: got.ClaimUID}}}
 	box.Name, box.Spec.Class.Ports = "box", []v1alpha1.ClassPort{{Name: "mcp", Port: int32(port.Listener.Addr().(*net.TCPAddr).Port)}, {Name: "web", Port: 1}}
-	pod := hostobjects.Pod(box, "box-0")
+	pod := sandboxpod.Pod(box, "box-0")
 	pod.Status = corev1.PodStatus{PodIP: "127.0.0.1", Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}}
 	w.config.Pods = func(context.Context, string) (*v1alpha1.Sandbox, *corev1.Pod, error) { return box, pod, nil }
 	w.reconfigure()

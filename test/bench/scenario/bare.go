@@ -11,6 +11,8 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/policies"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
 
@@ -31,12 +33,12 @@ func (f *field) newBare(name, where string) *bare {
 	meta := metav1.ObjectMeta{Namespace: f.bareNamespace, Name: name, Labels: map[string]string{bareLabel: name}}
 	s := &v1alpha1.Sandbox{ObjectMeta: meta}
 	s.Spec.AgentRuntimeRef, s.Spec.Class = &v1alpha1.AgentRuntimeReference{Name: f.runtime}, *f.classes[where]
-	b := &bare{policy: hostobjects.NetworkPolicy(s, framework.SystemNamespace, nil), service: hostobjects.Service(s), deployment: &appsv1.Deployment{Spec: appsv1.DeploymentSpec{
+	b := &bare{policy: policies.NetworkPolicy(s, framework.SystemNamespace, nil), service: hostobjects.Service(s), deployment: &appsv1.Deployment{Spec: appsv1.DeploymentSpec{
 		Replicas:             ptr.To[int32](1),
 		Strategy:             appsv1.DeploymentStrategy{Type: appsv1.RecreateDeploymentStrategyType},
 		RevisionHistoryLimit: ptr.To[int32](0),
 		Selector:             &metav1.LabelSelector{MatchLabels: meta.Labels},
-		Template:             corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: meta.Labels}, Spec: hostobjects.Pod(s, name).Spec},
+		Template:             corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: meta.Labels}, Spec: sandboxpod.Pod(s, name).Spec},
 	}}}
 	b.policy.ObjectMeta, b.service.ObjectMeta, b.deployment.ObjectMeta = meta, meta, meta
 	b.policy.Spec.PodSelector.MatchLabels, b.service.Spec.Selector = meta.Labels, meta.Labels

@@ -17,7 +17,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 	"github.com/altairalabs/omnia-sandboxes/test/measure"
 	"github.com/altairalabs/omnia-sandboxes/test/report"
@@ -207,8 +207,8 @@ func (n installed) startPeer(ctx context.Context, service bool) (_ peerWithTools
 		return peerWithTools{}, nil, err
 	}
 	s := &v1alpha1.Sandbox{Spec: v1alpha1.SandboxSpec{Class: class.Spec}}
-	pod := hostobjects.Pod(s, peerName)
-	hostobjects.MountTools(pod, s, framework.ToolsImage)
+	pod := sandboxpod.Pod(s, peerName)
+	sandboxpod.MountTools(pod, s, framework.ToolsImage)
 	main := &pod.Spec.Containers[0]
 	pod.Spec.InitContainers = nil
 	main.VolumeMounts = slices.DeleteFunc(main.VolumeMounts, func(m corev1.VolumeMount) bool { return m.SubPath != "" })

@@ -14,7 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 	"github.com/altairalabs/omnia-sandboxes/test/measure"
 	"github.com/altairalabs/omnia-sandboxes/test/report"
@@ -77,7 +77,7 @@ func (n installed) directCommand(ctx context.Context, from framework.Network, co
 	if err != nil {
 		return nil, err
 	}
-	name := hostobjects.PodName(n.sandboxOf(claim.ClaimUID), 0)
+	name := sandboxpod.PodName(n.sandboxOf(claim.ClaimUID), 0)
 	pod, err := n.Kube.CoreV1().Pods(n.namespace).Get(ctx, name, metav1.GetOptions{})
 	if err != nil {
 		return nil, err

@@ -12,7 +12,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/workspacepod"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 	"github.com/altairalabs/omnia-sandboxes/test/report"
@@ -93,7 +93,7 @@ func (w workingCopy) syncEdit(ctx context.Context, changed, touched int) ([]repo
 // promotionPeaks returns the peak memory of each promotion's process that it saw before the context ended.
 func (v onVolume) promotionPeaks(ctx context.Context) (peaks []float64) {
 	for pause(ctx, memoryInterval) == nil {
-		pod, err := v.Kube.CoreV1().Pods(v.namespace).Get(ctx, hostobjects.WorkspacePodName(task.CommandPromote), metav1.GetOptions{})
+		pod, err := v.Kube.CoreV1().Pods(v.namespace).Get(ctx, workspacepod.Name(task.CommandPromote), metav1.GetOptions{})
 		if err != nil {
 			continue
 		}

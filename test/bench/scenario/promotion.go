@@ -17,7 +17,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/hack/image"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/workspacepod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
@@ -69,7 +69,7 @@ func (v onVolume) acquireCopy(ctx context.Context) (workingCopy, error) {
 // sync promotes as an agent does, and says how long that took. It fails unless so many files were changed.
 func (w workingCopy) sync(ctx context.Context, changed int) (time.Duration, error) {
 	agent, began := sandboxclient.New(w.agent.SandboxV1alpha1(), w.namespace), time.Now()
-	agent.Deadline = hostobjects.WorkspacePodDeadline
+	agent.Deadline = workspacepod.Deadline
 	status, err := agent.Sync(ctx, w.claim, v1alpha1.PromotionOptions{})
 	if err == nil && int(status.Changed) != changed {
 		err = fmt.Errorf("a sync of %d changed files says: %s", changed, status.Message)
@@ -139,7 +139,7 @@ func (v onVolume) startShell(ctx context.Context) error {
 		return err
 	}
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: v.namespace, Name: shellPod},
-		Spec: hostobjects.WorkspacePod(volume, shellImage, hostobjects.WorkspaceJob{Command: task.CommandPromote}).Spec}
+		Spec: workspacepod.Pod(volume, shellImage, workspacepod.Job{Command: task.CommandPromote}).Spec}
 	shell := &pod.Spec.Containers[0]
 	shell.Command, shell.Args = []string{"/busybox", "sleep", "1d"}, nil
 	shell.WorkingDir = shell.VolumeMounts[0].MountPath + strings.TrimPrefix(v.volume.Content, v.volume.Root)

@@ -15,6 +15,8 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/policies"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
@@ -83,9 +85,9 @@ func TestTimelines_WhatBelongsToAClaimIsOfOneSandbox(t *testing.T) {
 	s := &v1alpha1.Sandbox{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: v1alpha1.SandboxStatus{Phase: v1alpha1.SandboxReady}}
 	s.Spec.Class.Ports = []v1alpha1.ClassPort{{Name: "mcp", Port: 8080}}
 	timelines.see(s, false)
-	timelines.see(hostobjects.NetworkPolicy(s, "sandbox-system", nil), false)
+	timelines.see(policies.NetworkPolicy(s, "sandbox-system", nil), false)
 	timelines.see(hostobjects.Service(s), false)
-	pod := hostobjects.Pod(s, hostobjects.PodName(name, 0))
+	pod := sandboxpod.Pod(s, sandboxpod.PodName(name, 0))
 	timelines.see(pod.DeepCopy(), false)
 	pod.Spec.NodeName = "node"
 	pod.Status.ContainerStatuses = []corev1.ContainerStatus{{State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}

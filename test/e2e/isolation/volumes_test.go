@@ -14,7 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 )
@@ -194,7 +194,7 @@ func TestVolumes_TheServersTokenNeedsTheNamespacesLabel(t *testing.T) {
 	s.Spec.ToolsImage = framework.ToolsImage
 	create := func(claim string) error {
 		s.Spec.Class = attackerClass("").With(withVolume(asFullRoot, claim, "ReadOnly")).Cluster().Spec.SandboxClassSpec
-		return server.Create(t.Context(), hostobjects.Pod(s, "stolen-0"))
+		return server.Create(t.Context(), sandboxpod.Pod(s, "stolen-0"))
 	}
 
 	p := prove(t, "volumes: the server's token mounts no claim without the namespace's label, and never the workspace with root")

@@ -15,7 +15,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/workspacepod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
@@ -177,7 +177,7 @@ func TestMount_BecomesALink_ARestartDoesNotFollowIt(t *testing.T) {
 	t.Parallel()
 	w, p := newStorageWorld(t), prove(t, "mount: neither a running sandbox nor one that restarts follows a new link")
 	// While its name is taken, no check can end the claim first.
-	blocker := attackerPod(w.namespace, hostobjects.WorkspacePodName(task.CommandCheck), nil)
+	blocker := attackerPod(w.namespace, workspacepod.Name(task.CommandCheck), nil)
 	blocker.Spec.SchedulingGates = []corev1.PodSchedulingGate{{Name: mark}}
 	w.Create(t, blocker)
 	claim, err := w.declare(mine)
@@ -244,7 +244,7 @@ func TestWorkspacePod_ReachesNothing(t *testing.T) {
 	w := newStorageWorld(t)
 	_, err := w.Caller(w.namespace).Sync(t.Context(), w.bound(editor, "s").claim.Name, v1alpha1.PromotionOptions{})
 	require.NoError(t, err, "the policy comes with a namespace's first workspace pod")
-	labels := hostobjects.WorkspacePod(&corev1.PersistentVolumeClaim{}, "", hostobjects.WorkspaceJob{Command: task.CommandPromote}).Labels
+	labels := workspacepod.Pod(&corev1.PersistentVolumeClaim{}, "", workspacepod.Job{Command: task.CommandPromote}).Labels
 	targets := append(beyond(),
 		dns("no egress: DNS", "udp", shared.resolverIP+":53"),
 		tcp("no egress: kube-apiserver", strings.TrimPrefix(w.Info.Server, "https://")),

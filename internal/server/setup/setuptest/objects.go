@@ -18,6 +18,7 @@ import (
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 )
 
@@ -87,7 +88,7 @@ func (w *World) complete(object client.Object) {
 	case *v1alpha1.Sandbox:
 		if o.Status.Phase == "" {
 			o.Generation, o.Finalizers = 1, append(o.Finalizers, v1alpha1.FinalizerHost)
-			o.Status.Phase, o.Status.PodName = v1alpha1.SandboxPending, hostobjects.PodName(o.Name, 0)
+			o.Status.Phase, o.Status.PodName = v1alpha1.SandboxPending, sandboxpod.PodName(o.Name, 0)
 			o.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse, ObservedGeneration: 1,
 				LastTransitionTime: metav1.Time{Time: w.Now.Now()}, Reason: v1alpha1.ReasonCreating, Message: lifecycle.CreatingMessage}}
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/agentsession"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/usage"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
@@ -86,7 +87,7 @@ func (p *pass) deleteRestoredSecrets(ctx context.Context) error {
 	if err != nil || inUse != nil {
 		return err
 	}
-	err = p.DeleteSecrets(ctx, s.Namespace, hostobjects.TokenSecretName(name), hostobjects.InputSecretName(name))
+	err = p.DeleteSecrets(ctx, s.Namespace, sandboxpod.TokenSecretName(name), sandboxpod.InputSecretName(name))
 	if err == nil {
 		agentsession.SetCondition(s, v1alpha1.ConditionSecretsDeleted, true, v1alpha1.ConditionSecretsDeleted, "", p.Now)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/agentsession"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/agentapi"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/attest"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/broker"
@@ -45,7 +46,7 @@ func (p *pass) secrets() corev1client.SecretInterface {
 
 func secretNames(s *v1alpha1.AgentSession) []string {
 	sandbox := ownSandboxName(s)
-	return []string{hostobjects.TokenSecretName(sandbox), hostobjects.InputSecretName(sandbox)}
+	return []string{sandboxpod.TokenSecretName(sandbox), sandboxpod.InputSecretName(sandbox)}
 }
 
 // checkCredentials finds out what has become of those that the session was given. If it cannot, the session goes on as it is.
@@ -197,11 +198,11 @@ func (p *pass) writeSecrets(ctx context.Context, has agentapi.Bootstrap) error {
 		return err
 	}
 	has.Session = agentsession.Describe(s)
-	if err := p.writeSecret(ctx, hostobjects.TokenSecret(s, namespace.GetUID(), has)); err != nil {
+	if err := p.writeSecret(ctx, sandboxpod.TokenSecret(s, namespace.GetUID(), has)); err != nil {
 		return err
 	}
 	if p.Sandbox != nil {
-		if _, err := p.secrets().Get(ctx, hostobjects.InputSecretName(p.Sandbox.Name), metav1.GetOptions{}); !apierrors.IsNotFound(err) {
+		if _, err := p.secrets().Get(ctx, sandboxpod.InputSecretName(p.Sandbox.Name), metav1.GetOptions{}); !apierrors.IsNotFound(err) {
 			return err
 		}
 	}
@@ -209,7 +210,7 @@ func (p *pass) writeSecrets(ctx context.Context, has agentapi.Bootstrap) error {
 	if err != nil && s.Status.Phase != v1alpha1.SessionRunning { // without this Secret, the kubelet would not renew the token of one that runs
 		return err
 	}
-	return p.writeSecret(ctx, hostobjects.InputSecret(s, namespace.GetUID(), task, agentsession.Env(s)))
+	return p.writeSecret(ctx, sandboxpod.InputSecret(s, namespace.GetUID(), task, agentsession.Env(s)))
 }
 
 func (p *pass) writeSecret(ctx context.Context, secret *corev1.Secret) error {

@@ -19,6 +19,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/agentsession"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
@@ -137,8 +138,8 @@ func (p *pass) findExit(ctx context.Context) error {
 	if pod != nil && pod.UID != status.PodUID {
 		pod = nil
 	}
-	if ran && (pod == nil || pod.DeletionTimestamp != nil) || pod != nil && hostobjects.PodEnded(pod) && !hostobjects.NeverBegins(pod) {
-		p.Exit = hostobjects.ExitOf(p.box, pod, p.Now)
+	if ran && (pod == nil || pod.DeletionTimestamp != nil) || pod != nil && podstate.Ended(pod) && !podstate.NeverBegins(pod) {
+		p.Exit = podstate.ExitOf(p.box, pod, p.Now)
 	}
 	return err
 }

@@ -14,7 +14,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
@@ -43,7 +44,7 @@ func newDiskWorld(t *testing.T) diskWorld {
 		s.Spec.Class.Ports[0].Port = int32(address.Port)
 		s.Status.Restarts = new(int32(0))
 	})
-	pod := hostobjects.Pod(s, s.Status.PodName)
+	pod := sandboxpod.Pod(s, s.Status.PodName)
 	w.Create(pod)
 	setuptest.Update(w.World, pod.Name, pod, func(pod *corev1.Pod) {
 		setuptest.Running(pod, setuptest.ImageID, 0)
@@ -201,7 +202,7 @@ func TestRequestedSuspension_ThePodIsLost_TheCallerLearnsOfIt(t *testing.T) {
 	w.attemptEnds(v1alpha1.ReasonInterrupted)
 	w.Now.Step(time.Second)
 	w.changeSandbox(func(s *v1alpha1.Sandbox) {
-		s.Status.LastDisruption = hostobjects.Loss(s, nil, w.Now.Now())
+		s.Status.LastDisruption = podstate.Loss(s, nil, w.Now.Now())
 		s.Status.Restarts = nil
 	})
 	w.reports(v1alpha1.SandboxPending, v1alpha1.ReasonCreating)

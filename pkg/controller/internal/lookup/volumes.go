@@ -13,7 +13,7 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/datavolumes"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/workspacepod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
@@ -50,7 +50,7 @@ func CreateVolume(ctx context.Context, in setup.Clusters, workspace *omniav1alph
 		Namespace: workspace.Spec.Namespace.Name, Provision: true, Scoped: in.Workspaces.ContentScoped,
 		Workspaces: omniav1alpha1.WorkspaceList{Items: []omniav1alpha1.Workspace{*workspace}},
 	}
-	volume, err := hostobjects.WorkspaceVolume(workspace, in.Workspaces.StorageClass)
+	volume, err := workspacepod.Volume(workspace, in.Workspaces.StorageClass)
 	if err == nil {
 		err = in.Host.Create(ctx, volume)
 	}

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/probepod"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/canary"
 )
 
@@ -38,7 +38,7 @@ func (d *DNS) refresh(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	answer, err := d.Answer(ctx, hostobjects.DNSProbe(d.ServerNamespace, d.ToolsImage, server, d.Network.Resolver))
+	answer, err := d.Answer(ctx, probepod.DNSProbe(d.ServerNamespace, d.ToolsImage, server, d.Network.Resolver))
 	if answer == nil {
 		d.failure.CompareAndSwap(nil, new(string)) // sandboxes stop waiting for a finding that may never come
 		return err

@@ -16,6 +16,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/probepod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/canary"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/podroutes"
@@ -87,9 +88,9 @@ func (p *Enforcement) refresh(ctx context.Context) error {
 		"meaning", p.Network.Await.Describe(p.Finding()))
 	switch found {
 	case canary.NotEnforced:
-		err = fmt.Errorf("pod %s: %w", hostobjects.ProbeName, canary.ErrReached)
+		err = fmt.Errorf("pod %s: %w", probepod.ProbeName, canary.ErrReached)
 	case canary.Bypassed:
-		err = fmt.Errorf("pod %s: %w", hostobjects.ProbeName, podroutes.ErrUnfiltered)
+		err = fmt.Errorf("pod %s: %w", probepod.ProbeName, podroutes.ErrUnfiltered)
 	default:
 	}
 	return errors.Join(err, p.publish(ctx))
@@ -118,12 +119,12 @@ func (p *Enforcement) probe(ctx context.Context) (canary.Enforcement, error) {
 }
 
 func (p *Enforcement) runPod(ctx context.Context, server hostobjects.PodEndpoint) (canary.Enforcement, error) {
-	answer, err := p.Answer(ctx, hostobjects.PolicyProbe(p.ServerNamespace, p.ToolsImage, server))
+	answer, err := p.Answer(ctx, probepod.PolicyProbe(p.ServerNamespace, p.ToolsImage, server))
 	switch {
 	case err != nil:
 		return "", err
 	case answer.Finding == string(canary.Unknown):
-		return "", fmt.Errorf("pod %s does not reach the server at the port %d, which its NetworkPolicy allows", hostobjects.ProbeName, hostobjects.PodEndpointPort)
+		return "", fmt.Errorf("pod %s does not reach the server at the port %d, which its NetworkPolicy allows", probepod.ProbeName, hostobjects.PodEndpointPort)
 	}
 	return canary.Enforcement(answer.Finding), nil
 }

@@ -22,7 +22,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/probepod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
@@ -59,20 +60,20 @@ func Repeat(ctx context.Context, what string, probe func(context.Context) error)
 }
 
 // Answer runs a probe, removes it, and returns what it has answered.
-func (r Runner) Answer(ctx context.Context, probe hostobjects.Probe) (answer *task.Answer, err error) {
+func (r Runner) Answer(ctx context.Context, probe probepod.Probe) (answer *task.Answer, err error) {
 	defer func() { err = errors.Join(err, r.remove(ctx, probe.Pod.Name)) }()
 	err = r.run(ctx, probe, func() (ended bool) {
-		answer, ended = hostobjects.AnswerOf(probe.Pod)
+		answer, ended = podstate.AnswerOf(probe.Pod)
 		return ended
 	})
-	if seen := hostobjects.ObservePod(probe.Pod); answer == nil {
+	if seen := podstate.Observe(probe.Pod); answer == nil {
 		return nil, errors.Join(fmt.Errorf("pod %s has not answered: %s", seen.Name, cmp.Or(seen.Unschedulable, seen.WaitingMessage, seen.LastExit)), err)
 	}
 	return answer, nil
 }
 
 // run creates a probe with a new policy, as a sandbox has one, and reads its pod into probe.Pod until done returns true.
-func (r Runner) run(ctx context.Context, probe hostobjects.Probe, done func() bool) error {
+func (r Runner) run(ctx context.Context, probe probepod.Probe, done func() bool) error {
 	if err := r.remove(ctx, probe.Pod.Name); err != nil { // what an earlier leader has left
 		return err
 	}
@@ -153,16 +154,16 @@ func (r Runner) Publish(ctx context.Context, data map[string]string) error {
 }
 
 // startPod returns the node's reason if it fails to start the pod, and an error if the pod does not get that far.
-func (r Runner) startPod(ctx context.Context, probe hostobjects.Probe) (failure string, err error) {
+func (r Runner) startPod(ctx context.Context, probe probepod.Probe) (failure string, err error) {
 	var obstacle string
 	err = r.run(ctx, probe, func() bool {
-		seen := hostobjects.ObservePod(probe.Pod)
+		seen := podstate.Observe(probe.Pod)
 		if obstacle = cmp.Or(seen.Unschedulable, seen.WaitingMessage, seen.WaitingReason); obstacle != "" {
 			return true
 		}
 		var ended bool
 		failure, ended = r.outcome(ctx, probe.Pod)
-		if !ended && hostobjects.PodEnded(probe.Pod) { // the kubelet has rejected it
+		if !ended && podstate.Ended(probe.Pod) { // the kubelet has rejected it
 			obstacle = seen.LastExit
 		}
 		return ended || obstacle != ""

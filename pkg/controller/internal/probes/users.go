@@ -14,6 +14,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/probepod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 )
 
@@ -129,7 +130,7 @@ func (u *UserNamespaces) refresh(ctx context.Context, nodes []hostobjects.Node) 
 	}
 	data := u.summary()
 	u.mu.Unlock()
-	return errors.Join(err, u.Publish(ctx, data), u.remove(ctx, hostobjects.UserNamespaceProbeName))
+	return errors.Join(err, u.Publish(ctx, data), u.remove(ctx, probepod.UserNamespaceProbeName))
 }
 
 // summary returns what to publish. It leaves out the failure of a kind that no pod has asked about for a day.
@@ -149,14 +150,14 @@ func (u *UserNamespaces) summary() map[string]string {
 // probe returns why a pod with a user namespace does not start on these nodes, or "" if it does. It returns an error if it cannot tell, which includes
 // that the same pod does not start without a user namespace either.
 func (u *UserNamespaces) probe(ctx context.Context, nodes []hostobjects.Node) (failure string, err error) {
-	probe := hostobjects.UserNamespaceProbe(u.ServerNamespace, u.ToolsImage, nodes, false)
+	probe := probepod.UserNamespaceProbe(u.ServerNamespace, u.ToolsImage, nodes, false)
 	if failure, err = u.startPod(ctx, probe); failure == "" {
 		return "", err
 	}
 	if i := slices.IndexFunc(nodes, func(node hostobjects.Node) bool { return node.Name == probe.Pod.Spec.NodeName }); i >= 0 {
 		nodes = nodes[i : i+1]
 	}
-	control, err := u.startPod(ctx, hostobjects.UserNamespaceProbe(u.ServerNamespace, u.ToolsImage, nodes, true))
+	control, err := u.startPod(ctx, probepod.UserNamespaceProbe(u.ServerNamespace, u.ToolsImage, nodes, true))
 	if control != "" {
 		err = fmt.Errorf("pod %s does not start without a user namespace either: %s", probe.Pod.Name, control)
 	}
@@ -164,5 +165,5 @@ func (u *UserNamespaces) probe(ctx context.Context, nodes []hostobjects.Node) (f
 		return "", err
 	}
 	// The first failure may have had a passing cause, such as a network plugin without a free address.
-	return u.startPod(ctx, hostobjects.UserNamespaceProbe(u.ServerNamespace, u.ToolsImage, nodes, false))
+	return u.startPod(ctx, probepod.UserNamespaceProbe(u.ServerNamespace, u.ToolsImage, nodes, false))
 }

@@ -12,6 +12,8 @@ import (
 	"k8s.io/klog/v2"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/probepod"
 )
 
 const (
@@ -122,7 +124,7 @@ func (v *ImageVolumes) Start(ctx context.Context) error {
 // refresh probes one kind of node, and publishes the result. Only a probe whose container has failed to start or to run
 // revokes an earlier finding. One that a node had no room or no time for does not, because any tenant can cause that.
 func (v *ImageVolumes) refresh(ctx context.Context, probe volumeProbe) error {
-	objects := hostobjects.ImageVolumeProbe(v.ServerNamespace, v.ToolsImage, probe.nodes, probe.hostUsers)
+	objects := probepod.ImageVolumeProbe(v.ServerNamespace, v.ToolsImage, probe.nodes, probe.hostUsers)
 	failure, err := v.startPod(ctx, objects)
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -135,11 +137,11 @@ func (v *ImageVolumes) refresh(ctx context.Context, probe volumeProbe) error {
 		v.proven[probe.kind] = true
 	} else {
 		v.due[probe.kind] = time.Now().Add(volumeRetry)
-		if failure != "" || hostobjects.ObservePod(objects.Pod).WaitingReason != "" {
+		if failure != "" || podstate.Observe(objects.Pod).WaitingReason != "" {
 			delete(v.proven, probe.kind)
 		}
 	}
 	kinds := strings.Join(slices.Sorted(maps.Keys(v.proven)), "\n")
 	v.mu.Unlock()
-	return errors.Join(err, v.Publish(ctx, map[string]string{imageVolumesKey: kinds}), v.remove(ctx, hostobjects.ImageVolumeProbeName))
+	return errors.Join(err, v.Publish(ctx, map[string]string{imageVolumesKey: kinds}), v.remove(ctx, probepod.ImageVolumeProbeName))
 }

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup/setuptest"
 )
 
@@ -16,7 +17,7 @@ func TestImageVolumes_AreProvenForOneKindOfNodeAndPod_UntilAProbeFails(t *testin
 	synctest.Test(t, func(t *testing.T) {
 		w, probes, broken := setuptest.New(t), 0, false
 		kubelet(w, func(pod *corev1.Pod) corev1.ContainerState {
-			assert.True(t, hostobjects.HasImageVolume(pod))
+			assert.True(t, sandboxpod.HasImageVolume(pod))
 			if probes++; broken || !*pod.Spec.HostUsers {
 				return exited(128, "no such file")
 			}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/connections"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/rules"
 )
 
@@ -36,7 +36,7 @@ func (r *Reconciler) ConfirmHosts(ctx context.Context, s *v1alpha1.Sandbox) erro
 	}
 	query := url.Values{"address": {s.Status.PodIPs[0]}, "list": {connections.ListID(s)}}
 	for _, pod := range pods {
-		if pod.Spec.NodeName == "" || hostobjects.PodEnded(pod) {
+		if pod.Spec.NodeName == "" || podstate.Ended(pod) {
 			continue
 		}
 		if err := askReplica(ctx, pod, query); err != nil {

@@ -23,6 +23,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/connections"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/egressproxy"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/policies"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/rules"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
@@ -35,8 +37,8 @@ func kinds() []client.Object {
 // ensure creates or repairs the objects of the proxy that these Sandboxes have, the NetworkPolicy first.
 func (r *Reconciler) ensure(ctx context.Context, users []*v1alpha1.Sandbox) (err error) {
 	s := users[0]
-	p := &hostobjects.Proxy{ProxySettings: r.Network.ProxySettings, Egress: s.Spec.Egress, Platform: r.Platform}
-	p.ServerPeers = hostobjects.ToPodEndpoint(r.ServerNamespace, r.Network.PodPort, r.Network.PodEndpointCIDRs).To
+	p := &egressproxy.Proxy{ProxySettings: r.Network.ProxySettings, Egress: s.Spec.Egress, Platform: r.Platform}
+	p.ServerPeers = policies.ToPodEndpoint(r.ServerNamespace, r.Network.PodPort, r.Network.PodEndpointCIDRs).To
 	if p.Namespace, err = r.ReadNamespace(ctx, s.Namespace); err != nil || p.Namespace.GetDeletionTimestamp() != nil {
 		return err
 	}
@@ -69,7 +71,7 @@ func (r *Reconciler) ensure(ctx context.Context, users []*v1alpha1.Sandbox) (err
 }
 
 // ensureService gives a Service that was deleted the address that running sandboxes know, unless another has taken that.
-func (r *Reconciler) ensureService(ctx context.Context, p *hostobjects.Proxy, users []*v1alpha1.Sandbox) error {
+func (r *Reconciler) ensureService(ctx context.Context, p *egressproxy.Proxy, users []*v1alpha1.Sandbox) error {
 	slices.SortFunc(users, func(a, b *v1alpha1.Sandbox) int { return b.CreationTimestamp.Compare(a.CreationTimestamp.Time) })
 	key, known := keyOf(users[0]), ""
 	for _, s := range users {
@@ -89,7 +91,7 @@ func (r *Reconciler) ensureService(ctx context.Context, p *hostobjects.Proxy, us
 
 // ensureHostServices returns the address of each host with plain TCP. Sandboxes get these addresses from the proxy with
 // each lookup, so a Service that was deleted may come back with another.
-func (r *Reconciler) ensureHostServices(ctx context.Context, p *hostobjects.Proxy) (map[string]netip.Addr, error) {
+func (r *Reconciler) ensureHostServices(ctx context.Context, p *egressproxy.Proxy) (map[string]netip.Addr, error) {
 	addresses := map[string]netip.Addr{}
 	services := p.HostServices()
 	for _, host := range slices.Sorted(maps.Keys(services)) {

@@ -25,6 +25,8 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/egressproxy"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/rules"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
@@ -103,7 +105,7 @@ func (r *Reconciler) Await(ctx context.Context, s *v1alpha1.Sandbox) (string, li
 	}
 	pods, err := podsOf(ctx, r.Host, keyOf(s))
 	if len(pods) > 0 {
-		seen.Pod = hostobjects.ObservePod(slices.MinFunc(pods, func(a, b *corev1.Pod) int { return cmp.Compare(a.Name, b.Name) }))
+		seen.Pod = podstate.Observe(slices.MinFunc(pods, func(a, b *corev1.Pod) int { return cmp.Compare(a.Name, b.Name) }))
 	}
 	return "", seen.Obstacle(), err
 }
@@ -198,7 +200,7 @@ func (r *Reconciler) mayBeUsedAgain(ctx context.Context, key client.ObjectKey) (
 	if err := r.Own.List(ctx, &all, client.InNamespace(key.Namespace), client.UnsafeDisableDeepCopy); err != nil {
 		return false, fmt.Errorf("listing the Connections of namespace %s: %w", key.Namespace, err)
 	}
-	missing := sets.New(strings.Fields(deployment.Annotations[hostobjects.AnnotationConnections])...)
+	missing := sets.New(strings.Fields(deployment.Annotations[egressproxy.AnnotationConnections])...)
 	for i := range all.Items {
 		missing.Delete(string(all.Items[i].UID))
 	}

@@ -23,7 +23,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
@@ -94,11 +94,11 @@ func (r reconciler) Reconcile(ctx context.Context, request reconcile.Request) (r
 
 // holdsVolume reports whether the scheduler draws the volume's other pods to this one.
 func holdsVolume(pod *corev1.Pod) bool {
-	return pod.Labels[v1alpha1.LabelVolume] != "" && pod.Spec.NodeName != "" && !hostobjects.PodEnded(pod)
+	return pod.Labels[v1alpha1.LabelVolume] != "" && pod.Spec.NodeName != "" && !podstate.Ended(pod)
 }
 
 // waits reports whether a pod was refused for its affinity, and can be replaced. The loss of an agent's pod could end its session.
 func waits(pod *corev1.Pod) bool {
 	return pod.Labels[v1alpha1.LabelVolume] != "" && pod.Labels[v1alpha1.LabelAgent] == "" && pod.DeletionTimestamp == nil &&
-		pod.Spec.NodeName == "" && lifecycle.RefusedForPodAffinity(hostobjects.ObservePod(pod).Unschedulable)
+		pod.Spec.NodeName == "" && lifecycle.RefusedForPodAffinity(podstate.Observe(pod).Unschedulable)
 }

@@ -21,6 +21,8 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/policies"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup/setuptest"
 )
@@ -32,9 +34,9 @@ func TestObjectOfTheSandboxsName(t *testing.T) {
 	theirPod := theirs
 	theirPod.Name += "-0"
 	for name, tt := range map[string]struct{ foreign, predecessor client.Object }{
-		"NetworkPolicy": {&networkingv1.NetworkPolicy{ObjectMeta: theirs}, hostobjects.NetworkPolicy(earlier, "sandbox-system", nil)},
+		"NetworkPolicy": {&networkingv1.NetworkPolicy{ObjectMeta: theirs}, policies.NetworkPolicy(earlier, "sandbox-system", nil)},
 		"Service":       {&corev1.Service{ObjectMeta: theirs}, hostobjects.Service(earlier)},
-		"Pod":           {&corev1.Pod{ObjectMeta: theirPod}, hostobjects.Pod(earlier, theirPod.Name)},
+		"Pod":           {&corev1.Pod{ObjectMeta: theirPod}, sandboxpod.Pod(earlier, theirPod.Name)},
 	} {
 		t.Run(name+" of somebody else: left alone, and checked again until it has gone", func(t *testing.T) {
 			w := newWorld(t)
@@ -70,7 +72,7 @@ func TestObjectsOfAnEarlierSandbox_ItsPolicyGoesAfterItsPod(t *testing.T) {
 	w := newWorld(t)
 	earlier := setuptest.Sandbox(setuptest.Claim("a"))
 	earlier.UID = "earlier"
-	w.Create(hostobjects.NetworkPolicy(earlier, "sandbox-system", nil), hostobjects.Pod(earlier, w.name+"-0"))
+	w.Create(policies.NetworkPolicy(earlier, "sandbox-system", nil), sandboxpod.Pod(earlier, w.name+"-0"))
 	did, _, err := w.look()
 	require.NoError(t, err)
 	assert.Equal(t, []string{"delete Pod", writeStatus}, did)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/canary"
@@ -135,7 +136,7 @@ func TestImageVolume_IsGivenUp(t *testing.T) {
 	t.Run("if a policy refuses it", func(t *testing.T) {
 		w := newToolWorld(t)
 		w.Before[createPod] = func(pod client.Object) {
-			if delete(w.Fails, createPod); hostobjects.HasImageVolume(pod.(*corev1.Pod)) {
+			if delete(w.Fails, createPod); sandboxpod.HasImageVolume(pod.(*corev1.Pod)) {
 				w.Fails[createPod] = apierrors.NewForbidden(corev1.Resource("pods"), pod.GetName(), errors.New("volume type image"))
 			}
 		}

@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup/setuptest"
 )
 
@@ -46,7 +46,7 @@ func TestSandboxOfAPool_ItsClaimDoesNotNameItYet_IsLookedAtAgain(t *testing.T) {
 
 func TestFreeSandbox_MayBeEvicted_UntilAClaimHasIt(t *testing.T) {
 	w := readyWorld(t, free)
-	evictable := func() string { return w.pod("-0", func(*corev1.Pod) {}).Annotations[hostobjects.SafeToEvict] }
+	evictable := func() string { return w.pod("-0", func(*corev1.Pod) {}).Annotations[sandboxpod.SafeToEvict] }
 	forKarpenter := func() string { return w.pod("-0", func(*corev1.Pod) {}).Annotations["karpenter.sh/do-not-disrupt"] }
 	assert.Equal(t, "true", evictable())
 	assert.Empty(t, forKarpenter())

@@ -11,7 +11,7 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/policies"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/canary"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
@@ -38,7 +38,7 @@ func TestConnections_ThePodWaitsForTheProxy_WhichKnowsItsAddressWhileItRuns(t *t
 	assert.Equal(t, pod.Spec.HostAliases[0].IP, w.status().EgressAddress)
 	policy := &networkingv1.NetworkPolicy{}
 	require.True(t, w.Read(w.name, policy))
-	assert.Subset(t, policy.Spec.Egress, hostobjects.ToProxyAddress(w.status().EgressAddress))
+	assert.Subset(t, policy.Spec.Egress, policies.ToProxyAddress(w.status().EgressAddress))
 
 	setuptest.Update(w.World, proxy, &corev1.Service{}, func(s *corev1.Service) { s.Spec.ClusterIP = "10.0.0.200" })
 	w.settle()

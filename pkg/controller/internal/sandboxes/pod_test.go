@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup/setuptest"
 )
@@ -222,7 +222,7 @@ func TestObservedPod_QuotesTheScheduler(t *testing.T) {
 	for _, reason := range []string{corev1.PodReasonUnschedulable, corev1.PodReasonSchedulingGated} {
 		pod := &corev1.Pod{Status: corev1.PodStatus{Conditions: []corev1.PodCondition{
 			{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: reason, Message: "in the scheduler's words"}}}}
-		assert.Equal(t, "in the scheduler's words", hostobjects.ObservePod(pod).Unschedulable, reason)
+		assert.Equal(t, "in the scheduler's words", podstate.Observe(pod).Unschedulable, reason)
 	}
 }
 

@@ -12,6 +12,9 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/policies"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/reuse"
 )
@@ -110,18 +113,18 @@ type podState struct {
 func stateOf(pod *corev1.Pod) podState {
 	state := podState{
 		ready:    hostobjects.PodReady(pod),
-		ended:    hostobjects.PodEnded(pod),
+		ended:    podstate.Ended(pod),
 		deleted:  pod.DeletionTimestamp != nil,
-		runs:     hostobjects.SandboxRuns(pod),
-		browses:  pod.Labels[v1alpha1.LabelEnrolment] != "" && hostobjects.BrowserStart(pod) != nil,
-		restarts: hostobjects.Restarts(pod),
-		observed: hostobjects.ObservePod(pod),
+		runs:     sandboxpod.SandboxRuns(pod),
+		browses:  pod.Labels[v1alpha1.LabelEnrolment] != "" && sandboxpod.BrowserStart(pod) != nil,
+		restarts: podstate.Restarts(pod),
+		observed: podstate.Observe(pod),
 		reusable: reuse.ContainerOf(pod),
 	}
 	if state.ready || state.runs || pod.Labels[v1alpha1.LabelEgress] != "" {
 		state.ips = fmt.Sprint(pod.Status.PodIPs)
 	}
-	if hostobjects.HasImageVolume(pod) {
+	if sandboxpod.HasImageVolume(pod) {
 		state.node = pod.Spec.NodeName
 	}
 	return state
@@ -144,7 +147,7 @@ func targetsChanged() predicate.TypedPredicate[*corev1.Service] {
 // own policy selects only its own pod.
 func foreignPolicyChanged() predicate.TypedPredicate[*networkingv1.NetworkPolicy] {
 	foreign := func(policy *networkingv1.NetworkPolicy) bool {
-		one := hostobjects.OneSandbox(policy)
+		one := policies.OneSandbox(policy)
 		return one == "" || hostobjects.SandboxUID(policy) != one && hostobjects.ProxyOf(policy) != string(one)
 	}
 	return predicate.TypedFuncs[*networkingv1.NetworkPolicy]{

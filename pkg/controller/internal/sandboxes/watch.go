@@ -17,6 +17,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/policies"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/proxies"
@@ -100,7 +101,7 @@ func addIndexes(ctx context.Context, to setup.Clusters) error {
 
 func allowedServices(o client.Object) []string {
 	var out []string
-	for _, key := range hostobjects.AllowedServices(o.(*v1alpha1.Sandbox)) {
+	for _, key := range policies.AllowedServices(o.(*v1alpha1.Sandbox)) {
 		out = append(out, key.String())
 	}
 	return out

@@ -14,7 +14,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/policies"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/cachetrim"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup/setuptest"
@@ -60,7 +61,7 @@ func TestPodStateChanged(t *testing.T) {
 		p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable,
 			Message: "0/1 nodes"}}
 	}
-	pod := hostobjects.Pod(setuptest.Sandbox(setuptest.Claim("a")), "s-0")
+	pod := sandboxpod.Pod(setuptest.Sandbox(setuptest.Claim("a")), "s-0")
 	events[*corev1.Pod]{
 		"scheduled":            {func(p *corev1.Pod) { p.Spec.NodeName = "n" }, false},
 		"its container starts": {waits("ContainerCreating"), false},
@@ -132,7 +133,7 @@ func TestTargetsChanged(t *testing.T) {
 func TestForeignPolicyChanged(t *testing.T) {
 	s := setuptest.Sandbox(setuptest.Claim("a"))
 	s.UID = "s"
-	own, open := hostobjects.NetworkPolicy(s, "sandbox-system", nil), &networkingv1.NetworkPolicy{}
+	own, open := policies.NetworkPolicy(s, "sandbox-system", nil), &networkingv1.NetworkPolicy{}
 	open.Spec.Egress = []networkingv1.NetworkPolicyEgressRule{{}}
 	events[*networkingv1.NetworkPolicy]{
 		"a Sandbox's own allows more":            {func(p *networkingv1.NetworkPolicy) { p.Spec.Egress = open.Spec.Egress }, false},
@@ -151,7 +152,7 @@ func TestForeignPolicyChanged(t *testing.T) {
 // Whoever copies the labels of a sandbox's own policy could otherwise open the sandbox without being noticed.
 func TestPolicyThatClaimsToBeASandboxs_IsDeleted(t *testing.T) {
 	w := readyWorld(t)
-	own := hostobjects.NetworkPolicy(w.sandbox(), "sandbox-system", nil)
+	own := policies.NetworkPolicy(w.sandbox(), "sandbox-system", nil)
 	assert.Empty(t, w.r.ofNoSandbox(t.Context(), own))
 	assert.Empty(t, w.r.ofNoSandbox(t.Context(), &networkingv1.NetworkPolicy{ObjectMeta: metav1.ObjectMeta{Namespace: setuptest.Namespace, Name: "theirs"}}))
 

@@ -8,7 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/workspacepod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup/setuptest"
@@ -55,9 +55,9 @@ func TestDeletedSandbox_ItsFilesMayGoOnlyAfterItsPod(t *testing.T) {
 
 func TestWorkspacePodAndItsPolicy_AreNoLeftoversOfASandbox(t *testing.T) {
 	w := newWorld(t)
-	pod := hostobjects.WorkspacePod(setuptest.Volume(), "tools", hostobjects.WorkspaceJob{Command: task.CommandPromote})
-	w.Create(pod, hostobjects.WorkspacePolicy(setuptest.Volume(), "sandbox-system"))
-	for _, name := range []string{hostobjects.WorkspacePods, pod.Name} {
+	pod := workspacepod.Pod(setuptest.Volume(), "tools", workspacepod.Job{Command: task.CommandPromote})
+	w.Create(pod, workspacepod.Policy(setuptest.Volume(), "sandbox-system"))
+	for _, name := range []string{workspacepod.WorkspacePods, pod.Name} {
 		did, _, err := w.Reconcile(w.r, name)
 		require.NoError(t, err)
 		assert.Empty(t, did, name)

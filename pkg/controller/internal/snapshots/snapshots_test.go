@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
@@ -35,7 +35,7 @@ func newWorld(t *testing.T, objects ...client.Object) *world {
 	claim.Status.Phase = v1alpha1.PhaseBound
 	claim.Status.SandboxName = s.Name
 	w := &world{World: setuptest.New(t, append(objects, claim, s)...), sandbox: s}
-	pod := hostobjects.Pod(s, s.Status.PodName)
+	pod := sandboxpod.Pod(s, s.Status.PodName)
 	w.Create(pod)
 	setuptest.Update(w.World, pod.Name, pod, func(pod *corev1.Pod) { setuptest.Running(pod, setuptest.ImageID, 0) })
 	w.store = w.InstallStore()

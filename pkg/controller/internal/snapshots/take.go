@@ -12,7 +12,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/units"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/imageid"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/snapshotrules"
@@ -127,10 +127,10 @@ func (r *Reconciler) findOrigin(ctx context.Context, snapshot *v1alpha1.SandboxS
 		return source{}, err
 	}
 	target, image, runs := r.ToolServerOf(s, pod)
-	if !runs || !s.IsFor(claim) || hostobjects.DisruptionPending(claim, s, pod) {
+	if !runs || !s.IsFor(claim) || podstate.DisruptionPending(claim, s, pod) {
 		return source{}, errPodLost
 	}
-	from := source{pod: target, restarts: hostobjects.Restarts(pod), imageID: image.ID, at: r.Clock.Now()}
+	from := source{pod: target, restarts: podstate.Restarts(pod), imageID: image.ID, at: r.Clock.Now()}
 	if ref := claim.Snapshot(); ref != nil { // the same image, and perhaps a better name for it
 		from.imageID = ref.ImageID
 	}

@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup/setuptest"
 )
@@ -21,7 +21,7 @@ func endedWorld(t *testing.T) (w *world, final string, pod *corev1.Pod) {
 	s := &v1alpha1.Sandbox{}
 	require.True(t, w.Read("a", s))
 	final = w.sync(beforeEnd, func(spec *v1alpha1.ProjectVersionSpec) { spec.Cause, spec.AfterSandbox = v1alpha1.CauseFinal, s.UID })
-	return w, final, hostobjects.Pod(s, "a")
+	return w, final, sandboxpod.Pod(s, "a")
 }
 
 func lastState(pod *corev1.Pod, phase corev1.PodPhase, states ...corev1.ContainerState) *corev1.Pod {
@@ -103,7 +103,7 @@ func TestRetry_ThePodIsStillEnding_WaitsForIt(t *testing.T) {
 func TestFinal_AnEarlierLeaderSawThePodRemoved_TheDirectoryStays(t *testing.T) {
 	w := editedWorld(t)
 	s := setuptest.Update(w.World, "a", &v1alpha1.Sandbox{}, func(s *v1alpha1.Sandbox) { s.Spec.Workspace.CopyFrom = project })
-	w.r.noteRemoved(lastState(hostobjects.Pod(s, "a"), corev1.PodRunning))
+	w.r.noteRemoved(lastState(sandboxpod.Pod(s, "a"), corev1.PodRunning))
 	w.step()
 	w.newLeader()
 	final := w.sync(beforeEnd, func(spec *v1alpha1.ProjectVersionSpec) { spec.Cause, spec.AfterSandbox = v1alpha1.CauseFinal, s.UID })

@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/workspacepod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
@@ -38,7 +38,7 @@ func (p links) due(s *v1alpha1.Sandbox) time.Time {
 }
 
 // next checks all mounts when the first is due, so that a namespace needs one pod in each interval.
-func (p links) next(context.Context) (*hostobjects.WorkspaceJob, error) {
+func (p links) next(context.Context) (*workspacepod.Job, error) {
 	checked := slices.DeleteFunc(slices.Clone(p.files.Sandboxes), func(s *v1alpha1.Sandbox) bool { return !isChecked(s) })
 	if len(checked) == 0 {
 		return nil, nil
@@ -52,7 +52,7 @@ func (p links) next(context.Context) (*hostobjects.WorkspaceJob, error) {
 	for _, s := range checked {
 		gathered.add(workspacerules.Directory{Owner: s, Content: s.Spec.Workspace.Content, Path: lifecycle.DirectoryOf(s)})
 	}
-	return &hostobjects.WorkspaceJob{Command: p.command(), Task: task.Check{Content: gathered.content, Paths: gathered.paths}, For: gathered.owners}, nil
+	return &workspacepod.Job{Command: p.command(), Task: task.Check{Content: gathered.content, Paths: gathered.paths}, For: gathered.owners}, nil
 }
 
 func (p links) wants(*corev1.Pod) bool { return slices.ContainsFunc(p.files.Sandboxes, isChecked) }
@@ -65,7 +65,7 @@ func (p links) report(_ context.Context, _ []types.UID, obstacle string) error {
 }
 
 func (p links) ended(ctx context.Context, pod *corev1.Pod, answer *task.Answer) error {
-	checked := hostobjects.WorksFor(pod)
+	checked := workspacepod.WorksFor(pod)
 	if answer == nil || answer.Reason != "" && len(answer.Faulty) == 0 {
 		p.setBack(p.command(), checked...)
 		return p.report(ctx, checked, whyUnfinished(pod, answer))

@@ -17,7 +17,8 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/workspacepod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
@@ -31,7 +32,7 @@ const startTime = 30 * time.Second
 type work interface {
 	command() string
 	// next gives what a new pod is to do; nil if nothing is due.
-	next(context.Context) (*hostobjects.WorkspaceJob, error)
+	next(context.Context) (*workspacepod.Job, error)
 	// wants says whether a pod that has not ended may go on.
 	wants(*corev1.Pod) bool
 	// report tells the objects of a pod that it was started or, if there is an obstacle, what keeps it from that.
@@ -43,17 +44,17 @@ type work interface {
 // tend takes the namespace's pod of one command a step further.
 func (p *pass) tend(ctx context.Context, w work) error {
 	pod := &corev1.Pod{}
-	err := p.Host.Get(ctx, client.ObjectKey{Namespace: p.namespace, Name: hostobjects.WorkspacePodName(w.command())}, pod)
-	if apierrors.IsNotFound(err) || err == nil && !hostobjects.IsWorkspacePod(pod) {
+	err := p.Host.Get(ctx, client.ObjectKey{Namespace: p.namespace, Name: workspacepod.Name(w.command())}, pod)
+	if apierrors.IsNotFound(err) || err == nil && !workspacepod.IsWorkspacePod(pod) {
 		return p.start(ctx, w)
 	}
 	if err != nil {
 		return fmt.Errorf("reading a workspace pod: %w", err)
 	}
-	switch answer, ended := hostobjects.AnswerOf(pod); {
+	switch answer, ended := podstate.AnswerOf(pod); {
 	case pod.DeletionTimestamp != nil:
 		if p.overdue(pod.DeletionTimestamp.Time) {
-			return w.report(ctx, hostobjects.WorksFor(pod), fmt.Sprintf("pod %s is stuck terminating: check its node, %s", pod.Name, pod.Spec.NodeName))
+			return w.report(ctx, workspacepod.WorksFor(pod), fmt.Sprintf("pod %s is stuck terminating: check its node, %s", pod.Name, pod.Spec.NodeName))
 		}
 		return nil
 	case ended:
@@ -61,7 +62,7 @@ func (p *pass) tend(ctx context.Context, w work) error {
 	case !w.wants(pod):
 		return p.deletePod(ctx, pod)
 	case pod.Status.Phase == corev1.PodRunning:
-		return w.report(ctx, hostobjects.WorksFor(pod), "")
+		return w.report(ctx, workspacepod.WorksFor(pod), "")
 	}
 	return p.awaitStart(ctx, w, pod)
 }
@@ -87,12 +88,12 @@ func (p *pass) overdue(since time.Time) bool {
 
 // awaitStart reports why a pod does not run yet. It gives the pod up if another may fare better, such as one with the image of a newer server.
 func (p *pass) awaitStart(ctx context.Context, w work, pod *corev1.Pod) error {
-	seen := hostobjects.ObservePod(pod)
+	seen := podstate.Observe(pod)
 	switch {
 	case seen.Unschedulable != "" && !p.followDisk && !slices.Contains(p.volume.Spec.AccessModes, corev1.ReadWriteMany):
 		p.followDisk = true
 		return p.deletePod(ctx, pod)
-	case p.files.Now.Sub(pod.CreationTimestamp.Time) >= hostobjects.WorkspacePodDeadline:
+	case p.files.Now.Sub(pod.CreationTimestamp.Time) >= workspacepod.Deadline:
 		return p.deletePod(ctx, pod)
 	}
 	p.requeueIn(startTime)
@@ -103,7 +104,7 @@ func (p *pass) awaitStart(ctx context.Context, w work, pod *corev1.Pod) error {
 	if obstacle != "" {
 		obstacle = fmt.Sprintf("pod %s does not start: %s", pod.Name, obstacle)
 	}
-	return w.report(ctx, hostobjects.WorksFor(pod), obstacle)
+	return w.report(ctx, workspacepod.WorksFor(pod), obstacle)
 }
 
 // start starts a pod, if something is due and the cluster may have another.
@@ -119,10 +120,10 @@ func (p *pass) start(ctx context.Context, w work) error {
 	if job == nil {
 		return err
 	}
-	pod := hostobjects.WorkspacePod(p.volume, p.ToolsImage, *job)
+	pod := workspacepod.Pod(p.volume, p.ToolsImage, *job)
 	p.Platform.Adapt(&pod.ObjectMeta, &pod.Spec)
 	if p.followDisk {
-		hostobjects.FollowDisk(pod)
+		workspacepod.FollowDisk(pod)
 	}
 	started := false
 	if err = p.isolate(ctx); err == nil {
@@ -157,7 +158,7 @@ func (p *pass) hasRoom(ctx context.Context, inFlight int) (bool, error) {
 	}
 	running := slices.DeleteFunc(all, func(pod *corev1.Pod) bool {
 		age := p.files.Now.Sub(pod.CreationTimestamp.Time)
-		return pod.DeletionTimestamp != nil || age >= hostobjects.WorkspacePodDeadline || pod.Status.Phase != corev1.PodRunning && age >= startTime
+		return pod.DeletionTimestamp != nil || age >= workspacepod.Deadline || pod.Status.Phase != corev1.PodRunning && age >= startTime
 	})
 	if len(running)+inFlight >= p.Workspaces.MaxPods {
 		p.requeueIn(setup.Soon)
@@ -169,7 +170,7 @@ func (p *pass) hasRoom(ctx context.Context, inFlight int) (bool, error) {
 
 func (p *pass) workspacePods(ctx context.Context, namespace string) ([]*corev1.Pod, error) {
 	var all corev1.PodList
-	if err := p.Host.List(ctx, &all, client.InNamespace(namespace), client.MatchingFields{byKind: hostobjects.WorkspacePods}); err != nil {
+	if err := p.Host.List(ctx, &all, client.InNamespace(namespace), client.MatchingFields{byKind: workspacepod.WorkspacePods}); err != nil {
 		return nil, fmt.Errorf("listing the workspace pods: %w", err)
 	}
 	return setup.Pointers(all.Items), nil
@@ -177,7 +178,7 @@ func (p *pass) workspacePods(ctx context.Context, namespace string) ([]*corev1.P
 
 // isolate creates or restores the NetworkPolicy of the namespace's workspace pods.
 func (p *pass) isolate(ctx context.Context) error {
-	built, live := hostobjects.WorkspacePolicy(p.volume, p.ServerNamespace), &networkingv1.NetworkPolicy{}
+	built, live := workspacepod.Policy(p.volume, p.ServerNamespace), &networkingv1.NetworkPolicy{}
 	switch err := p.Host.Get(ctx, client.ObjectKeyFromObject(built), live); {
 	case apierrors.IsNotFound(err):
 		return p.Host.Create(ctx, built)
@@ -215,7 +216,7 @@ func (p *pass) details(ctx context.Context, pod *corev1.Pod) (task.Details, bool
 // whyUnfinished quotes a pod that has not done all of its task.
 func whyUnfinished(pod *corev1.Pod, answer *task.Answer) string {
 	if answer == nil {
-		return fmt.Sprintf("pod %s reported no result: %s", pod.Name, hostobjects.ObservePod(pod).LastExit)
+		return fmt.Sprintf("pod %s reported no result: %s", pod.Name, podstate.Observe(pod).LastExit)
 	}
 	return answer.Message
 }

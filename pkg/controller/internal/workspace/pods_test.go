@@ -17,7 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/workspacepod"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup/setuptest"
@@ -65,7 +65,7 @@ func TestPod_Unschedulable_FollowsOnlyADiskOfOneNode_AndIsReplacedAtItsDeadline(
 			pod := w.pod(promotePod)
 			assert.Len(t, pod.Spec.Tolerations, tolerations)
 			w.goes(promotePod, &corev1.Pod{})
-			assert.Equal(t, hostobjects.WorkspacePodDeadline, w.Now.Since(pod.CreationTimestamp.Time))
+			assert.Equal(t, workspacepod.Deadline, w.Now.Since(pod.CreationTimestamp.Time))
 		})
 	}
 }
@@ -81,12 +81,12 @@ func TestPod_DoesNotGo_TheVersionSaysSo(t *testing.T) {
 }
 
 func TestPod_TheClusterHasItsMost_WaitsButNotForEver(t *testing.T) {
-	for phase, counts := range map[corev1.PodPhase]time.Duration{corev1.PodPending: startTime, corev1.PodRunning: hostobjects.WorkspacePodDeadline} {
+	for phase, counts := range map[corev1.PodPhase]time.Duration{corev1.PodPending: startTime, corev1.PodRunning: workspacepod.Deadline} {
 		t.Run(string(phase), func(t *testing.T) {
 			w := editedWorld(t)
 			name := w.sync()
 			for i := range w.Workspaces.MaxPods {
-				pod := hostobjects.WorkspacePod(setuptest.Volume(), "tools", hostobjects.WorkspaceJob{Command: task.CommandPromote})
+				pod := workspacepod.Pod(setuptest.Volume(), "tools", workspacepod.Job{Command: task.CommandPromote})
 				pod.Namespace, pod.Status.Phase = fmt.Sprint("other-", i), phase
 				w.Create(pod)
 			}
@@ -98,7 +98,7 @@ func TestPod_TheClusterHasItsMost_WaitsButNotForEver(t *testing.T) {
 }
 
 func TestPod_ItsPolicyWasOpened_ThatIsRestoredFirst(t *testing.T) {
-	w, policy := editedWorld(t), hostobjects.WorkspacePolicy(setuptest.Volume(), "sandbox-system")
+	w, policy := editedWorld(t), workspacepod.Policy(setuptest.Volume(), "sandbox-system")
 	policy.Spec.Egress = []networkingv1.NetworkPolicyEgressRule{{}}
 	w.Create(policy)
 	w.Before[createPod] = func(client.Object) {

@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/workspacepod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/handover"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
@@ -29,7 +29,7 @@ type promotions struct{ *pass }
 
 func (promotions) command() string { return task.CommandPromote }
 
-func (p promotions) next(ctx context.Context) (*hostobjects.WorkspaceJob, error) {
+func (p promotions) next(ctx context.Context) (*workspacepod.Job, error) {
 	for _, version := range p.files.NextPromotions() {
 		if p.paused(p.command(), version.UID) {
 			continue
@@ -59,7 +59,7 @@ func (p promotions) next(ctx context.Context) (*hostobjects.WorkspaceJob, error)
 		if version.Spec.Diff || workspacerules.IsTransfer(version.Spec.Cause) {
 			promote.DiffFor = handover.Fingerprint(p.Keys().Oldest().DiffCertificate(string(version.UID)))
 		}
-		return &hostobjects.WorkspaceJob{Command: p.command(), Task: promote, For: []types.UID{version.UID}}, nil
+		return &workspacepod.Job{Command: p.command(), Task: promote, For: []types.UID{version.UID}}, nil
 	}
 	return nil, nil
 }
@@ -76,7 +76,7 @@ func (p promotions) unended(objects []types.UID) *v1alpha1.ProjectVersion {
 
 // wants never stops a pod that runs, even if its version has gone: nobody would finish what it has begun.
 func (p promotions) wants(pod *corev1.Pod) bool {
-	return pod.Status.Phase == corev1.PodRunning || p.unended(hostobjects.WorksFor(pod)) != nil
+	return pod.Status.Phase == corev1.PodRunning || p.unended(workspacepod.WorksFor(pod)) != nil
 }
 
 func (p promotions) report(ctx context.Context, objects []types.UID, obstacle string) error {
@@ -84,7 +84,7 @@ func (p promotions) report(ctx context.Context, objects []types.UID, obstacle st
 	if obstacle == "" {
 		progress = workspacerules.Progress{
 			Phase: v1alpha1.PromotionRunning, Reason: v1alpha1.ReasonPromoting, Message: fmt.Sprintf(
-				"pod %s is running the promotion", hostobjects.WorkspacePodName(p.command())),
+				"pod %s is running the promotion", workspacepod.Name(p.command())),
 		}
 	}
 	return p.setProgress(ctx, p.unended(objects), progress)
@@ -105,7 +105,7 @@ func (p promotions) setProgress(ctx context.Context, before *v1alpha1.ProjectVer
 }
 
 func (p promotions) ended(ctx context.Context, pod *corev1.Pod, answer *task.Answer) error {
-	version := p.unended(hostobjects.WorksFor(pod))
+	version := p.unended(workspacepod.WorksFor(pod))
 	if version == nil {
 		return nil
 	}

@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/workspacepod"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup/setuptest"
 )
@@ -86,7 +86,7 @@ func TestPromotion_CannotFinish_HoldsUpItsOwnProjectOnly(t *testing.T) {
 		spec.Project, spec.Directory = "projects/other", "sandboxes/gone"
 	})
 	w.node = func(pod *corev1.Pod) {
-		if hostobjects.WorksFor(pod)[0] == w.version(first).UID {
+		if workspacepod.WorksFor(pod)[0] == w.version(first).UID {
 			w.answering(task.Answer{Reason: task.ReasonVolumeFull, Message: "no space left", Again: true})(pod)
 		} else {
 			w.healthy(pod)

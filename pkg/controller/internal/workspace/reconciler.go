@@ -29,7 +29,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/workspacepod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
@@ -160,8 +161,8 @@ func (p *pass) withoutVolume(ctx context.Context) error {
 	}
 	// A promotion that runs is not stopped half way, because a PersistentVolume that is retained keeps the project.
 	for _, pod := range pods {
-		switch answer, ended := hostobjects.AnswerOf(pod); {
-		case pod.Name != hostobjects.WorkspacePodName(task.CommandPromote) || pod.DeletionTimestamp != nil:
+		switch answer, ended := podstate.AnswerOf(pod); {
+		case pod.Name != workspacepod.Name(task.CommandPromote) || pod.DeletionTimestamp != nil:
 		case ended:
 			return p.conclude(ctx, promotions{p}, pod, answer)
 		case pod.Status.Phase == corev1.PodRunning:

@@ -14,7 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/workspacepod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
@@ -29,7 +29,7 @@ type removal struct{ *pass }
 
 func (removal) command() string { return task.CommandRemove }
 
-func (p removal) next(ctx context.Context) (*hostobjects.WorkspaceJob, error) {
+func (p removal) next(ctx context.Context) (*workspacepod.Job, error) {
 	removable := slices.DeleteFunc(p.files.Removable(), func(d workspacerules.Directory) bool { return p.paused(p.command(), d.Owner.GetUID()) })
 	due := func(d workspacerules.Directory) bool {
 		wait := workspacerules.RemovalWait(d, p.files.Now)
@@ -46,7 +46,7 @@ func (p removal) next(ctx context.Context) (*hostobjects.WorkspaceJob, error) {
 	if len(gathered.paths) == 0 {
 		return nil, nil
 	}
-	return &hostobjects.WorkspaceJob{Command: p.command(), Task: task.Remove{Content: gathered.content, Paths: gathered.paths}, For: gathered.owners}, nil
+	return &workspacepod.Job{Command: p.command(), Task: task.Remove{Content: gathered.content, Paths: gathered.paths}, For: gathered.owners}, nil
 }
 
 // confirm gathers the directories that are removable by live reads too. A cache that lags behind must not cost anybody's files.
@@ -98,7 +98,7 @@ func (p removal) sessionGoesOn(ctx context.Context, owner workspacerules.Owner) 
 // wants stops a pod as soon as one of its directories is needed after all, or has lost its owner: somebody may have removed the finalizer, and then a new
 // claim can get the same directory.
 func (p removal) wants(pod *corev1.Pod) bool {
-	missing := sets.New(hostobjects.WorksFor(pod)...)
+	missing := sets.New(workspacepod.WorksFor(pod)...)
 	for _, directory := range p.files.Removable() {
 		missing.Delete(directory.Owner.GetUID())
 	}
@@ -114,7 +114,7 @@ func (p removal) report(_ context.Context, _ []types.UID, obstacle string) error
 
 func (p removal) ended(ctx context.Context, pod *corev1.Pod, answer *task.Answer) error {
 	removed := sets.Set[types.UID]{}
-	for i, owner := range hostobjects.WorksFor(pod) {
+	for i, owner := range workspacepod.WorksFor(pod) {
 		if answer == nil || answer.Reason != "" && len(answer.Faulty) == 0 || slices.Contains(answer.Faulty, i) {
 			p.setBack(p.command(), owner)
 		} else {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/workspacepod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 )
 
@@ -34,7 +35,7 @@ func (r *Reconciler) noteRemovedPods() handler.TypedEventHandler[*corev1.Pod, re
 }
 
 func (r *Reconciler) noteRemoved(pod *corev1.Pod) {
-	if pod.Labels[v1alpha1.LabelVolume] == "" || hostobjects.IsWorkspacePod(pod) || pod.Status.Phase == corev1.PodPending {
+	if pod.Labels[v1alpha1.LabelVolume] == "" || workspacepod.IsWorkspacePod(pod) || pod.Status.Phase == corev1.PodPending {
 		return
 	}
 	// The phase is no proof, because Kubernetes also sets Failed on the pods of a node that has gone.

@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/workspacepod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
@@ -38,7 +38,7 @@ func Add(ctx context.Context, to setup.Clusters) error {
 		return fmt.Errorf("making a client of pods' logs: %w", err)
 	}
 	r := &Reconciler{Clusters: to, unconfirmed: expiring.NewExpiring(), log: func(ctx context.Context, pod *corev1.Pod) ([]byte, error) {
-		return core.Pods(pod.Namespace).GetLogs(pod.Name, hostobjects.WorkspaceLog(pod)).Timeout(logTimeout).MaxRetries(0).DoRaw(ctx)
+		return core.Pods(pod.Namespace).GetLogs(pod.Name, workspacepod.Log(pod)).Timeout(logTimeout).MaxRetries(0).DoRaw(ctx)
 	}}
 	host, own := to.Host.Cache, to.Own.Cache
 	err = errors.Join(addIndex(ctx, to),
@@ -53,7 +53,7 @@ func Add(ctx context.Context, to setup.Clusters) error {
 		WatchesRawSource(watch(own, func(record *v1alpha1.WorkspaceDirectory) bool { return lifecycle.OnlyFilesLeft(record) })).
 		WatchesRawSource(watch(own, func(*v1alpha1.ProjectVersion) bool { return true })).
 		WatchesRawSource(watch(own, func(*v1alpha1.SandboxProject) bool { return true })).
-		WatchesRawSource(watch(host, func(pod *corev1.Pod) bool { return hostobjects.IsWorkspacePod(pod) })).
+		WatchesRawSource(watch(host, func(pod *corev1.Pod) bool { return workspacepod.IsWorkspacePod(pod) })).
 		WatchesRawSource(watch(host, func(volume *corev1.PersistentVolumeClaim) bool {
 			return volume.Name == workspacerules.VolumeName(volume.Namespace)
 		})).
@@ -67,8 +67,8 @@ func Add(ctx context.Context, to setup.Clusters) error {
 
 func addIndex(ctx context.Context, to setup.Clusters) error {
 	return to.Host.Cache.IndexField(ctx, &corev1.Pod{}, byKind, func(pod client.Object) []string {
-		if hostobjects.IsWorkspacePod(pod) {
-			return []string{hostobjects.WorkspacePods}
+		if workspacepod.IsWorkspacePod(pod) {
+			return []string{workspacepod.WorkspacePods}
 		}
 		return nil
 	})

@@ -20,7 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
@@ -97,7 +97,7 @@ func (w *world) sandbox(name, role, path string) {
 	s.Name, s.Status.ReadyAt = name, &metav1.MicroTime{Time: w.Now.Now()}
 	setuptest.Mount(s, role, path)
 	w.Create(s)
-	answer, _ := w.execute(hostobjects.Pod(s, name).Spec.InitContainers[0])
+	answer, _ := w.execute(sandboxpod.Pod(s, name).Spec.InitContainers[0])
 	require.Empty(w, answer.Message)
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/accounting"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
@@ -29,7 +29,7 @@ func (a *acquisition) applySettings(fresh *sandbox.SandboxClaim, want *v1alpha1.
 		return refusal.New(v1alpha1.StatusReasonSettingNotPermitted, fresh.Name,
 			"the sandbox could not be suspended at its end, because %s, or leave out suspendAtEnd", why)
 	}
-	for _, reserved := range hostobjects.ReservedVariables(want) {
+	for _, reserved := range sandboxpod.ReservedVariables(want) {
 		if _, set := settings.Variables[reserved]; set {
 			return refusal.New(v1alpha1.StatusReasonVariableReserved, fresh.Name,
 				"the variable %s is set by class %s or for its Connections: drop it, or set it for a single command", reserved, name)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/explain"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/canary"
@@ -131,7 +131,7 @@ func (a *podAccess) awaitToolServer(ctx context.Context, claim *v1alpha1.Sandbox
 				"See kubectl sandbox why %[1]s -n %[3]s",
 				claim.Name, explain.Progress(explain.Facts{Claim: claim}), a.cluster.Namespace)
 		}
-		isReady := !hostobjects.ProbesToolServer(&s.Spec.Class) || s.Status.Phase == v1alpha1.SandboxReady
+		isReady := !sandboxpod.ProbesToolServer(&s.Spec.Class) || s.Status.Phase == v1alpha1.SandboxReady
 		// A pooled Sandbox is also Ready before it has the claim's list of hosts.
 		verdict := lifecycle.FollowFor(claim, s)
 		if claim.Hosts() != nil && verdict.Reason == v1alpha1.ReasonWaitingForEgressProxy {

@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/reuse"
@@ -156,7 +156,7 @@ func (r *Step) advanceUse(ctx context.Context, w *step.Work) error {
 
 // act carries out the action that the facts call for. It returns a reason if the pod must be discarded.
 func (r *Step) act(ctx context.Context, w *step.Work, facts reuse.Facts) (*reuse.Discard, error) {
-	if w.Pod.DeletionTimestamp != nil || hostobjects.PodEnded(w.Pod) { // its replacement is backing off
+	if w.Pod.DeletionTimestamp != nil || podstate.Ended(w.Pod) { // its replacement is backing off
 		r.Orders.Forget(w.Key())
 		return nil, nil
 	}

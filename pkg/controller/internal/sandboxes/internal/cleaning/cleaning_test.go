@@ -11,7 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/reuse"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup/setuptest"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/sandboxes/internal/step"
@@ -29,7 +29,7 @@ func newWorld(t *testing.T, change func(*corev1.Pod)) world {
 	w.r = New(&w.Clusters, nil)
 	w.s.Spec.Class.Reuse = true
 	w.Create(w.s)
-	pod := hostobjects.Pod(w.s, w.s.Status.PodName)
+	pod := sandboxpod.Pod(w.s, w.s.Status.PodName)
 	reuse.Enable(pod, w.s, w.Keys().Newest())
 	change(pod)
 	w.Create(pod)

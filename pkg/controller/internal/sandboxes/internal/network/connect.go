@@ -6,7 +6,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/policies"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/canary"
@@ -18,7 +20,7 @@ import (
 func (r *Step) Connect(ctx context.Context, w *step.Work, pod *corev1.Pod) (lifecycle.Obstacle, error) {
 	obstacle, err := r.awaitNetwork(ctx, w, pod)
 	if w.Sandbox.Spec.Class.HasTransparentNetwork() {
-		hostobjects.ResolveNames(pod, w.Sandbox, w.Egress.Services, r.Network.ClusterDNS)
+		sandboxpod.ResolveNames(pod, w.Sandbox, w.Egress.Services, r.Network.ClusterDNS)
 	}
 	return obstacle, err
 }
@@ -29,7 +31,7 @@ func (r *Step) awaitNetwork(ctx context.Context, w *step.Work,
 	if obstacle, err = r.knownToBeOpen(ctx, w); err != nil || obstacle.Exists() || !r.awaitsPolicy(s) {
 		return obstacle, err
 	}
-	network := hostobjects.Network{
+	network := sandboxpod.Network{
 		ServiceIPs: w.Egress.ServiceIPs, ToolsImage: r.ToolsImage, OnlyReport: r.Network.OnlyReport,
 	}
 	if s.Spec.Egress != nil {
@@ -39,7 +41,7 @@ func (r *Step) awaitNetwork(ctx context.Context, w *step.Work,
 		network.ControlSecret = step.ControlSecret(r.Keys(), s)
 		network.ServerIP, obstacle, err = r.ServerIP(ctx)
 	}
-	hostobjects.Connect(pod, s, network)
+	sandboxpod.Connect(pod, s, network)
 	return obstacle, err
 }
 
@@ -54,7 +56,7 @@ func (r *Step) knownToBeOpen(ctx context.Context, w *step.Work) (lifecycle.Obsta
 		return lifecycle.Obstacle{}, nil
 	}
 	s := w.Sandbox
-	others, err := r.widenings(ctx, s, &hostobjects.NetworkPolicy(s, r.ServerNamespace, w.Egress.Rules).Spec)
+	others, err := r.widenings(ctx, s, &policies.NetworkPolicy(s, r.ServerNamespace, w.Egress.Rules).Spec)
 	notEnforced := r.awaitsPolicy(s) && r.found.Enforcement() == canary.NotEnforced
 	return lifecycle.KnownToBeOpen(notEnforced, others), err
 }
@@ -62,7 +64,7 @@ func (r *Step) knownToBeOpen(ctx context.Context, w *step.Work) (lifecycle.Obsta
 // WaitsInVain reports whether a pod that nobody uses was created for another proxy's address, or with flags of the
 // server that have changed since.
 func (r *Step) WaitsInVain(ctx context.Context, s *v1alpha1.Sandbox, pod *corev1.Pod) bool {
-	heldBack := hostobjects.ObservePod(pod).PrepareReason
+	heldBack := podstate.Observe(pod).PrepareReason
 	if heldBack == v1alpha1.ReasonEgressNotIsolated {
 		return r.Network.OnlyReport || !r.awaitsPolicy(s)
 	}

@@ -14,7 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/policies"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/sandboxes/internal/step"
@@ -28,7 +28,7 @@ const hostNetworkTTL = time.Minute
 // earlier state of a Service.
 func (r *Step) egressOf(ctx context.Context, from client.Reader, s *v1alpha1.Sandbox) (*step.Egress, error) {
 	out := &step.Egress{Services: map[types.NamespacedName]*corev1.Service{}}
-	for _, key := range hostobjects.AllowedServices(s) {
+	for _, key := range policies.AllowedServices(s) {
 		service := &corev1.Service{}
 		switch err := from.Get(ctx, key, service); {
 		case apierrors.IsNotFound(err):
@@ -38,17 +38,17 @@ func (r *Step) egressOf(ctx context.Context, from client.Reader, s *v1alpha1.San
 			r.addService(ctx, out, service)
 		}
 	}
-	rules, faults := hostobjects.Egress(s, out.Services, r.Network.Resolver)
-	rules = append(rules, hostobjects.ToPeers(s)...)
+	rules, faults := policies.Egress(s, out.Services, r.Network.Resolver)
+	rules = append(rules, policies.ToPeers(s)...)
 	if s.CallsServer() {
-		rules = append(rules, hostobjects.ToPodEndpoint(r.ServerNamespace, r.Network.PodPort, r.Network.PodEndpointCIDRs))
+		rules = append(rules, policies.ToPodEndpoint(r.ServerNamespace, r.Network.PodPort, r.Network.PodEndpointCIDRs))
 	}
 	if s.Spec.Egress != nil {
 		address, err := r.proxies.Address(ctx, s)
 		if err != nil {
 			return nil, fmt.Errorf("reading the address of the egress proxy: %w", err)
 		}
-		rules = append(rules, hostobjects.ToProxyAddress(address)...)
+		rules = append(rules, policies.ToProxyAddress(address)...)
 	}
 	out.Rules = rules
 	out.Faults = append(faults, out.Faults...)
@@ -60,7 +60,7 @@ func (r *Step) egressOf(ctx context.Context, from client.Reader, s *v1alpha1.San
 
 func (r *Step) addService(ctx context.Context, to *step.Egress, service *corev1.Service) {
 	key := client.ObjectKeyFromObject(service)
-	hostobjects.LimitService(service)
+	policies.LimitService(service)
 	to.Services[key] = service
 	if net.ParseIP(service.Spec.ClusterIP) != nil {
 		to.ServiceIPs = append(to.ServiceIPs, service.Spec.ClusterIP)

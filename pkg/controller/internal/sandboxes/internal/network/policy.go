@@ -12,7 +12,7 @@ import (
 	expiring "k8s.io/apimachinery/pkg/util/cache"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/policies"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/proxies"
@@ -43,13 +43,13 @@ func (r *Step) EnsurePolicy(ctx context.Context, w *step.Work) (lifecycle.Obstac
 	if err != nil {
 		return lifecycle.Obstacle{}, err
 	}
-	built := hostobjects.NetworkPolicy(s, r.ServerNamespace, egress.Rules)
+	built := policies.NetworkPolicy(s, r.ServerNamespace, egress.Rules)
 	live := &networkingv1.NetworkPolicy{}
 	w.Egress = egress
 	w.Policy = built
 	obstacle, err := objects.Ensure(ctx, r.Clusters, s, &objects.Part{
 		Kind: "NetworkPolicy", Built: built, Live: live, MayBeMissing: w.Resumes,
-		Same:    func() bool { return hostobjects.SameNetworkPolicy(built, live) },
+		Same:    func() bool { return policies.SameNetworkPolicy(built, live) },
 		Restore: func() { live.Spec = built.Spec },
 		Refresh: func(ctx context.Context) error {
 			egress, err := r.egressOf(ctx, r.Host.Live, s)
@@ -71,8 +71,8 @@ func outdated(s *v1alpha1.Sandbox, built, live *networkingv1.NetworkPolicy) bool
 	updated := built.DeepCopy()
 	updated.Spec.Egress = live.Spec.Egress
 	proxyMoved := s.Spec.Egress != nil && equality.Semantic.DeepEqual(
-		hostobjects.WithoutProxyAddress(built.Spec.Egress), hostobjects.WithoutProxyAddress(live.Spec.Egress))
-	return (allowsEgress(s) || proxyMoved) && hostobjects.SameNetworkPolicy(updated, live)
+		policies.WithoutProxyAddress(built.Spec.Egress), policies.WithoutProxyAddress(live.Spec.Egress))
+	return (allowsEgress(s) || proxyMoved) && policies.SameNetworkPolicy(updated, live)
 }
 
 func (r *Step) recordUpdated(s *v1alpha1.Sandbox, policy *networkingv1.NetworkPolicy) {

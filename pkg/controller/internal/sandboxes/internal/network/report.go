@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/sandboxes/internal/step"
 )
@@ -47,7 +47,7 @@ func (r *Step) Report(ctx context.Context, w *step.Work) (_ lifecycle.Obstacle, 
 // that has ended may belong to another pod by now.
 func (r *Step) reportAddresses(ctx context.Context, w *step.Work) error {
 	s := w.Sandbox
-	if s.Spec.Egress == nil || w.Pod == nil || hostobjects.PodEnded(w.Pod) || w.Pod.DeletionTimestamp != nil {
+	if s.Spec.Egress == nil || w.Pod == nil || podstate.Ended(w.Pod) || w.Pod.DeletionTimestamp != nil {
 		return nil
 	}
 	for _, ip := range w.Pod.Status.PodIPs {

@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/policies"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/sandboxes/internal/objects"
 )
@@ -25,7 +25,7 @@ const (
 
 // Selected returns the bucket of the Sandbox's UID if a NetworkPolicy selects only one, and allSandboxes otherwise.
 func Selected(o client.Object) []string {
-	if one := hostobjects.OneSandbox(o.(*networkingv1.NetworkPolicy)); one != "" {
+	if one := policies.OneSandbox(o.(*networkingv1.NetworkPolicy)); one != "" {
 		return []string{objects.Bucket(string(one))}
 	}
 	return []string{allSandboxes}
@@ -48,10 +48,10 @@ func (r *Step) widenings(ctx context.Context, s *v1alpha1.Sandbox,
 		}
 		for i := range others.Items {
 			other := &others.Items[i]
-			if one := hostobjects.OneSandbox(other); one != "" && one != s.UID {
+			if one := policies.OneSandbox(other); one != "" && one != s.UID {
 				continue
 			}
-			ingress, egress := hostobjects.Widens(&other.Spec, own)
+			ingress, egress := policies.Widens(&other.Spec, own)
 			if other.Name == s.Name || !ingress && !egress {
 				continue
 			}
@@ -60,7 +60,7 @@ func (r *Step) widenings(ctx context.Context, s *v1alpha1.Sandbox,
 					return nil, err
 				}
 			}
-			if hostobjects.Selects(other, s, labels) {
+			if policies.Selects(other, s, labels) {
 				out = append(out, lifecycle.Widening{Policy: other.Name, Ingress: ingress, Egress: egress})
 			}
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/reuse"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
@@ -29,7 +30,7 @@ func (r *Step) create(ctx context.Context, w *step.Work) (*corev1.Pod, lifecycle
 	if obstacle, err := r.scheduleWithVolumes(ctx, s, pod); err != nil || obstacle.Exists() {
 		return nil, obstacle, err
 	}
-	hostobjects.UseToolsImage(pod, s, r.ToolsImage)
+	sandboxpod.UseToolsImage(pod, s, r.ToolsImage)
 	if err := r.awaitClaim(ctx, w, pod); err != nil {
 		return nil, lifecycle.Obstacle{}, err
 	}
@@ -81,7 +82,7 @@ func (r *Step) build(ctx context.Context, s *v1alpha1.Sandbox) (*corev1.Pod, err
 	if err != nil {
 		return nil, err
 	}
-	pod := hostobjects.Pod(s, s.Status.PodName)
+	pod := sandboxpod.Pod(s, s.Status.PodName)
 	hostobjects.OwnByNamespace(pod, namespace.GetUID())
 	return pod, nil
 }
@@ -95,10 +96,10 @@ func (r *Step) awaitClaim(ctx context.Context, w *step.Work, pod *corev1.Pod) er
 	}
 	owner, err := step.ReadOwner(ctx, r.Own, s)
 	if claim, ok := owner.(*v1alpha1.SandboxClaim); ok && claim.Status.Variables != nil {
-		hostobjects.AwaitVariables(pod)
+		sandboxpod.AwaitVariables(pod)
 	}
 	if w.Claim.Snapshot != nil && s.Spec.Class.Snapshots { // otherwise the restore fails the Sandbox
-		hostobjects.AwaitSnapshot(pod, w.Claim.Snapshot)
+		sandboxpod.AwaitSnapshot(pod, w.Claim.Snapshot)
 	}
 	return err
 }
@@ -112,8 +113,8 @@ func (r *Step) introduce(ctx context.Context, w *step.Work, pod *corev1.Pod) (li
 		return obstacle, err
 	}
 	server, err := r.PodEndpoint(ctx)
-	hostobjects.SetDeadline(pod, w.Sandbox, r.Clock.Now())
-	return hostobjects.Introduce(pod, w.Sandbox, server, w.Egress.Services), err
+	sandboxpod.SetDeadline(pod, w.Sandbox, r.Clock.Now())
+	return sandboxpod.Introduce(pod, w.Sandbox, server, w.Egress.Services), err
 }
 
 // createFirstAdmitted creates the first of these forms of a pod that the API server admits.

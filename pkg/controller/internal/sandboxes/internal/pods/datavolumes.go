@@ -9,6 +9,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/datavolumes"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/volumefaults"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
@@ -33,15 +34,15 @@ func (r *Step) scheduleWithVolumes(ctx context.Context, s *v1alpha1.Sandbox, pod
 	if obstacle := lifecycle.VolumeNotAllowed(claims.Refusal(class)); err != nil || obstacle.Exists() {
 		return obstacle, err
 	}
-	hostobjects.PreferNodesOfVolumes(pod, class, claims)
-	return hostobjects.ScheduleWithImageVolumes(pod, class, r.nodes.get(ctx)), nil
+	sandboxpod.PreferNodesOfVolumes(pod, class, claims)
+	return sandboxpod.ScheduleWithImageVolumes(pod, class, r.nodes.get(ctx)), nil
 }
 
 // volumeObstacle returns what a data volume has done to a pod that does not run. A pod's status does not show that it
 // waits for a volume, and its Events are not watched.
 func (r *Step) volumeObstacle(ctx context.Context, w *step.Work) (lifecycle.Obstacle, error) {
 	s, pod := w.Sandbox, w.Pod
-	if len(s.Spec.Class.Volumes) == 0 || hostobjects.SandboxRuns(pod) || hostobjects.PodReady(pod) {
+	if len(s.Spec.Class.Volumes) == 0 || sandboxpod.SandboxRuns(pod) || hostobjects.PodReady(pod) {
 		return lifecycle.Obstacle{}, nil
 	}
 	claims, err := VolumeClaims(ctx, r.Clusters, r.Host, s)

@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/reuse"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/sandboxes/internal/step"
 )
@@ -22,7 +22,7 @@ const protectAfter = 5 * time.Second
 // protect tells autoscalers not to evict the pod, once a claim has the Sandbox. A session's pod also gets its deadline.
 func (r *Step) protect(ctx context.Context, w *step.Work, pod *corev1.Pod) error {
 	s := w.Sandbox
-	switch evictable := pod.Annotations[hostobjects.SafeToEvict] == "true"; {
+	switch evictable := pod.Annotations[sandboxpod.SafeToEvict] == "true"; {
 	case s.Unclean() && r.Clock.Since(reuse.FreedAt(s)) < reuse.Timeout: // only a long pull is worth a write
 		w.RequeueIn(protectAfter)
 		return nil
@@ -36,8 +36,8 @@ func (r *Step) protect(ctx context.Context, w *step.Work, pod *corev1.Pod) error
 		return nil
 	}
 	before := pod.DeepCopy()
-	hostobjects.Protect(pod)
-	hostobjects.SetDeadline(pod, s, pod.CreationTimestamp.Time)
+	sandboxpod.Protect(pod)
+	sandboxpod.SetDeadline(pod, s, pod.CreationTimestamp.Time)
 	if err := r.Host.Patch(ctx, pod, client.MergeFrom(before)); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("protecting pod %s/%s from eviction: %w", pod.Namespace, pod.Name, err)
 	}
@@ -47,6 +47,6 @@ func (r *Step) protect(ctx context.Context, w *step.Work, pod *corev1.Pod) error
 // unprotect lets autoscalers evict a reused pod while it is free.
 func (r *Step) unprotect(ctx context.Context, pod *corev1.Pod) error {
 	patch := fmt.Appendf(nil, `{"metadata":{"annotations":{%q:"true",%q:null}}}`,
-		hostobjects.SafeToEvict, v1alpha1.AnnotationDoNotDisrupt)
+		sandboxpod.SafeToEvict, v1alpha1.AnnotationDoNotDisrupt)
 	return client.IgnoreNotFound(r.Host.Patch(ctx, pod, client.RawPatch(types.MergePatchType, patch)))
 }

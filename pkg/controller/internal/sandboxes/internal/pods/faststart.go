@@ -11,6 +11,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/imageid"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/sandboxes/internal/step"
@@ -52,7 +53,7 @@ func (r *fastStart) withFewerInitContainers(ctx context.Context, w *step.Work, p
 	s := w.Sandbox
 	var mounts bool
 	_, failed := r.failedMounts.Get(s.UID)
-	if r.Platform.ImageVolumes && hostobjects.MayMountTools(pod, s) && !failed {
+	if r.Platform.ImageVolumes && sandboxpod.MayMountTools(pod, s) && !failed {
 		nodes := hostobjects.Schedulable(pod, r.nodes.get(ctx))
 		mounts, _ = r.found.ImageVolumes(nodes, ptr.Deref(pod.Spec.HostUsers, true))
 	}
@@ -66,21 +67,21 @@ func (r *fastStart) withFewerInitContainers(ctx context.Context, w *step.Work, p
 	}
 	pod = pod.DeepCopy()
 	if mounts {
-		hostobjects.MountTools(pod, s, r.ToolsImage)
+		sandboxpod.MountTools(pod, s, r.ToolsImage)
 	}
 	if user != nil {
-		hostobjects.GiveUserFiles(pod, s, user)
+		sandboxpod.GiveUserFiles(pod, s, user)
 	}
 	return pod
 }
 
 // knownUserFiles returns the files for a Sandbox's class, or nil, and whether there is nothing more to learn.
-func (r *fastStart) knownUserFiles(s *v1alpha1.Sandbox) (_ *hostobjects.UserFiles, settled bool) {
-	if !hostobjects.AddsUser(&s.Spec.Class) {
+func (r *fastStart) knownUserFiles(s *v1alpha1.Sandbox) (_ *sandboxpod.UserFiles, settled bool) {
+	if !sandboxpod.AddsUser(&s.Spec.Class) {
 		return nil, true
 	}
-	kept, known := r.userFiles.Get(hostobjects.UserFilesKey(s))
-	user, _ := kept.(*hostobjects.UserFiles)
+	kept, known := r.userFiles.Get(sandboxpod.UserFilesKey(s))
+	user, _ := kept.(*sandboxpod.UserFiles)
 	return user, known
 }
 
@@ -97,12 +98,12 @@ func (r *fastStart) learnUserFiles(ctx context.Context, s *v1alpha1.Sandbox, pod
 	if err := r.Host.Live.Get(ctx, step.PodKey(s), whole); err != nil || whole.UID != pod.UID {
 		return // the next pod is read
 	}
-	user := hostobjects.UserFilesOf(whole)
+	user := sandboxpod.UserFilesOf(whole)
 	ttl := userFilesTTL
 	if user == nil {
 		ttl = noUserFilesTTL
 	}
-	r.userFiles.Add(hostobjects.UserFilesKey(s), user, ttl)
+	r.userFiles.Add(sandboxpod.UserFilesKey(s), user, ttl)
 }
 
 // startsWrongly reports whether a pod that nobody has used yet was built on an assumption that has turned out
@@ -111,12 +112,12 @@ func (r *fastStart) startsWrongly(ctx context.Context, s *v1alpha1.Sandbox, pod 
 	switch {
 	case s.Status.Restarts != nil:
 		return false
-	case hostobjects.HasOtherImage(pod):
+	case sandboxpod.HasOtherImage(pod):
 		klog.FromContext(ctx).Info("The class's image has changed, so its users are read again", "pod", klog.KObj(pod))
-		r.userFiles.Remove(hostobjects.UserFilesKey(s))
+		r.userFiles.Remove(sandboxpod.UserFilesKey(s))
 		return true
-	case !hostobjects.HasImageVolume(pod), pod.Spec.NodeName == "",
-		hostobjects.SandboxRuns(pod), hostobjects.PodReady(pod):
+	case !sandboxpod.HasImageVolume(pod), pod.Spec.NodeName == "",
+		sandboxpod.SandboxRuns(pod), hostobjects.PodReady(pod):
 		return false
 	}
 	node, found := r.nodes.named(ctx, pod.Spec.NodeName)
@@ -124,7 +125,7 @@ func (r *fastStart) startsWrongly(ctx context.Context, s *v1alpha1.Sandbox, pod 
 		return false
 	}
 	hostUsers := ptr.Deref(pod.Spec.HostUsers, true)
-	if failure := hostobjects.ImageVolumeFailure(pod); failure != "" {
+	if failure := sandboxpod.ImageVolumeFailure(pod); failure != "" {
 		klog.FromContext(ctx).Info("A pod cannot mount the tools, so the next one copies them",
 			"pod", klog.KObj(pod), "node", node.Name, "failure", failure)
 		r.failedMounts.Set(s.UID, nil, failedMountTTL)

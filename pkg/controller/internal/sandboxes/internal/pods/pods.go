@@ -20,6 +20,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/spans"
@@ -116,9 +117,9 @@ func (r *Step) check(ctx context.Context, w *step.Work, pod *corev1.Pod) (*corev
 	switch {
 	case err != nil:
 		return nil, lifecycle.Obstacle{}, err
-	case hostobjects.PodEnded(pod) && s.Spec.Enrolment == nil && refusedByPrepare(s, pod):
+	case podstate.Ended(pod) && s.Spec.Enrolment == nil && refusedByPrepare(s, pod):
 		return pod, lifecycle.Obstacle{}, nil
-	case pod.DeletionTimestamp != nil, hostobjects.PodEnded(pod), r.network.WaitsInVain(ctx, s, pod),
+	case pod.DeletionTimestamp != nil, podstate.Ended(pod), r.network.WaitsInVain(ctx, s, pod),
 		r.fastStart.startsWrongly(ctx, s, pod):
 		return r.replace(ctx, w, pod)
 	case !hostobjects.HasLabels(built, pod):
@@ -130,7 +131,7 @@ func (r *Step) check(ctx context.Context, w *step.Work, pod *corev1.Pod) (*corev
 
 // refusedByPrepare reports whether a pod has ended for a reason that fails its Sandbox, so that no other pod is tried.
 func refusedByPrepare(s *v1alpha1.Sandbox, pod *corev1.Pod) bool {
-	seen := lifecycle.Observed{Pod: hostobjects.ObservePod(pod), HoldsWork: lifecycle.HoldsWork(s)}
+	seen := lifecycle.Observed{Pod: podstate.Observe(pod), HoldsWork: lifecycle.HoldsWork(s)}
 	return lifecycle.Assess(seen).Phase == v1alpha1.SandboxFailed
 }
 

@@ -11,7 +11,8 @@ import (
 	"k8s.io/klog/v2"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/imageid"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
@@ -44,7 +45,7 @@ func (r *Step) replace(ctx context.Context, w *step.Work, lost *corev1.Pod) (*co
 	if err := objects.DeleteSlices(ctx, r.Host, w.Key()); err != nil { // the Service must not lead to the lost pod
 		return nil, lifecycle.Obstacle{}, err
 	}
-	hasEnded := lost != nil && hostobjects.PodEnded(lost)
+	hasEnded := lost != nil && podstate.Ended(lost)
 	exists := lost != nil && lost.DeletionTimestamp == nil
 	if s.Status.Phase != v1alpha1.SandboxReady || hasEnded {
 		// The next pod may be lost for the same reason, such as a webhook or a bad node.
@@ -73,7 +74,7 @@ func (r *Step) replace(ctx context.Context, w *step.Work, lost *corev1.Pod) (*co
 
 // NameNext replaces a Sandbox's pod in its status by one that has yet to be created.
 func NameNext(s *v1alpha1.Sandbox) {
-	s.Status.PodName = hostobjects.NextPodName(s)
+	s.Status.PodName = sandboxpod.NextPodName(s)
 	s.Status.PodUID = ""
 	s.Status.NodeName = ""
 	s.Status.Use = nil
@@ -97,9 +98,9 @@ func (r *Step) ResetBackoff(s *v1alpha1.Sandbox) { r.replacements.DeleteEntry(st
 // next pod may be lost for the same reason, so the Sandbox fails, and its pool pauses.
 func (r *Step) endFree(ctx context.Context, s *v1alpha1.Sandbox, lost *corev1.Pod) (lifecycle.Obstacle, error) {
 	if lost != nil && s.Spec.Reuses == 0 {
-		endedByItself := hostobjects.PodEnded(lost) && lost.DeletionTimestamp == nil
+		endedByItself := podstate.Ended(lost) && lost.DeletionTimestamp == nil
 		if s.Status.Phase != v1alpha1.SandboxReady || endedByItself {
-			return lifecycle.PodLost(hostobjects.ObservePod(lost)), objects.Delete(ctx, r.Host, lost)
+			return lifecycle.PodLost(podstate.Observe(lost)), objects.Delete(ctx, r.Host, lost)
 		}
 	}
 	err := r.Own.Delete(ctx, s.DeepCopy(), setup.AsRead(s)) // if it has changed, a claim may have it by now
@@ -117,7 +118,7 @@ type podOfSandbox struct {
 // ReplaceWithImage deletes w.Pod, and creates a pod with the first of these ways to an image that the API server
 // admits. The next reconcile observes the new pod.
 func (r *Step) ReplaceWithImage(ctx context.Context, w *step.Work, ways []imageid.Source) (lifecycle.Obstacle, error) {
-	r.fallbacks.Set(podOfSandbox{w.Sandbox.UID, hostobjects.NextPodName(w.Sandbox)}, ways, fallbacksTTL)
+	r.fallbacks.Set(podOfSandbox{w.Sandbox.UID, sandboxpod.NextPodName(w.Sandbox)}, ways, fallbacksTTL)
 	_, obstacle, err := r.replace(ctx, w, w.Pod)
 	return obstacle, err
 }
@@ -129,7 +130,7 @@ func (r *Step) withFallbackImages(s *v1alpha1.Sandbox, pod *corev1.Pod) []*corev
 	var forms []*corev1.Pod
 	for _, way := range ways {
 		form := pod.DeepCopy()
-		hostobjects.SetImage(form, way.Image, way.PullPolicy)
+		sandboxpod.SetImage(form, way.Image, way.PullPolicy)
 		if s.Reusable() {
 			form.Annotations[reuse.AnnotationPinned] = "true"
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
@@ -37,12 +38,12 @@ func (r *Step) Report(ctx context.Context, w *step.Work) (lifecycle.Obstacle, er
 func (r *Step) noteRestarts(w *step.Work) {
 	s := w.Sandbox
 	counted := s.Status.Restarts
-	restarts := hostobjects.Restarts(w.Pod)
+	restarts := podstate.Restarts(w.Pod)
 	switch {
 	case s.RunsOnce(), counted == nil && !hostobjects.PodReady(w.Pod), counted != nil && restarts <= *counted:
 		return
 	case counted != nil && s.Spec.ClaimRef != nil && !w.AwaitsFirstRestore():
-		s.Status.LastDisruption = hostobjects.Restart(s, w.Pod, r.Clock.Now())
+		s.Status.LastDisruption = podstate.Restart(s, w.Pod, r.Clock.Now())
 	}
 	s.Status.Restarts = ptr.To(restarts)
 }
@@ -71,7 +72,7 @@ func (r *Step) RememberLastState() predicate.TypedPredicate[*corev1.Pod] {
 		runsOnce := pod.Labels[v1alpha1.LabelAgent] != "" || pod.Labels[v1alpha1.LabelEnrolment] != ""
 		if runsOnce && pod.DeletionTimestamp != nil && !e.DeleteStateUnknown {
 			r.lastStates.Set(pod.UID, pod, lastStateTTL)
-		} else if hostobjects.Evicted(pod) {
+		} else if podstate.Evicted(pod) {
 			r.lastStates.Set(client.ObjectKeyFromObject(pod), pod, lastStateTTL)
 		}
 		return true
@@ -89,7 +90,7 @@ func (r *Step) noteLoss(ctx context.Context, w *step.Work, lost *corev1.Pod) {
 		lost = remembered.(*corev1.Pod)
 	}
 	if !w.AwaitsFirstRestore() {
-		s.Status.LastDisruption = hostobjects.Loss(s, r.withEviction(ctx, lost), r.Clock.Now())
+		s.Status.LastDisruption = podstate.Loss(s, r.withEviction(ctx, lost), r.Clock.Now())
 	}
 	s.Status.Restarts = nil
 	s.Status.Restored = nil
@@ -98,7 +99,7 @@ func (r *Step) noteLoss(ctx context.Context, w *step.Work, lost *corev1.Pod) {
 // withEviction returns a pod that has ended with the eviction that its status leaves out. If the container of an
 // evicted pod exits with 0, the kubelet reports the pod as Succeeded, and only an Event mentions a full volume.
 func (r *Step) withEviction(ctx context.Context, pod *corev1.Pod) *corev1.Pod {
-	if pod == nil || pod.Status.Phase != corev1.PodSucceeded || hostobjects.Evicted(pod) {
+	if pod == nil || pod.Status.Phase != corev1.PodSucceeded || podstate.Evicted(pod) {
 		return pod
 	}
 	events := r.PodEvents(ctx, pod.Namespace,

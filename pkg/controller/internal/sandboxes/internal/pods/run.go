@@ -9,7 +9,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/sandboxes/internal/objects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/sandboxes/internal/step"
@@ -33,27 +34,27 @@ func (r *Step) followRun(ctx context.Context, w *step.Work) (lifecycle.Obstacle,
 	if w.Sandbox.Spec.Enrolment != nil {
 		observeBrowser(w)
 	}
-	if at, ended := hostobjects.AgentEnded(pod); ended && !hostobjects.PodEnded(pod) {
+	if at, ended := podstate.AgentEnded(pod); ended && !podstate.Ended(pod) {
 		if left := sidecarWait - r.Clock.Since(at); left > 0 {
 			w.RequeueIn(left)
 		} else {
 			RecordExit(w, pod)
 		}
 	}
-	if !slices.ContainsFunc(pod.Spec.SchedulingGates, hostobjects.IsGate) {
+	if !slices.ContainsFunc(pod.Spec.SchedulingGates, podstate.IsGate) {
 		return lifecycle.Obstacle{}, nil
 	}
 	if err := w.Checkpoint(ctx); err != nil {
 		return lifecycle.Obstacle{}, err
 	}
 	before := pod.DeepCopy()
-	pod.Spec.SchedulingGates = slices.DeleteFunc(pod.Spec.SchedulingGates, hostobjects.IsGate)
+	pod.Spec.SchedulingGates = slices.DeleteFunc(pod.Spec.SchedulingGates, podstate.IsGate)
 	return objects.Refusal(step.AsChanged(r.Host.Patch(ctx, pod, step.LockedPatch(before))))
 }
 
 // observeBrowser notes since when the browser of an enrolment runs, and its address: there is no Service.
 func observeBrowser(w *step.Work) {
-	if began := hostobjects.BrowserStart(w.Pod); began != nil {
+	if began := sandboxpod.BrowserStart(w.Pod); began != nil {
 		w.Sandbox.Status.StartedAt = &metav1.Time{Time: *began}
 	}
 	if ips := w.Pod.Status.PodIPs; len(ips) > 0 {
@@ -72,14 +73,14 @@ func (r *Step) endRun(ctx context.Context, w *step.Work, lost *corev1.Pod) (bool
 	switch {
 	case s.Spec.Enrolment != nil:
 		return r.endEnrolment(ctx, w, lost, last)
-	case s.Status.PodUID == "", last != nil && hostobjects.NeverBegins(last) && s.Status.Phase != v1alpha1.SandboxReady:
+	case s.Status.PodUID == "", last != nil && podstate.NeverBegins(last) && s.Status.Phase != v1alpha1.SandboxReady:
 		return false, nil
-	case lost == nil, hostobjects.PodEnded(lost):
+	case lost == nil, podstate.Ended(lost):
 	case lost.DeletionTimestamp == nil: // it has lost a label, and may run without a NetworkPolicy
 		if err := objects.Delete(ctx, r.Host, lost); err != nil {
 			return true, err
 		}
-	case !hostobjects.AgentBegan(lost):
+	case !podstate.AgentBegan(lost):
 		return true, nil // its last state will show whether the agent began
 	}
 	RecordExit(w, last)
@@ -89,9 +90,9 @@ func (r *Step) endRun(ctx context.Context, w *step.Work, lost *corev1.Pod) (bool
 // endEnrolment is endRun for an enrolment. lost is nil if the pod no longer exists, and last is its last known state.
 func (r *Step) endEnrolment(ctx context.Context, w *step.Work, lost, last *corev1.Pod) (bool, error) {
 	switch {
-	case last != nil && hostobjects.HeldBack(last):
+	case last != nil && sandboxpod.HeldBack(last):
 		return false, nil
-	case lost == nil, hostobjects.PodEnded(lost):
+	case lost == nil, podstate.Ended(lost):
 		RecordExit(w, last)
 	case lost.DeletionTimestamp == nil: // it has lost a label, and may run without a NetworkPolicy
 		RecordExit(w, nil)
@@ -104,10 +105,10 @@ func (r *Step) endEnrolment(ctx context.Context, w *step.Work, lost, last *corev
 func RecordExit(w *step.Work, pod *corev1.Pod) {
 	s := w.Sandbox
 	if s.Spec.Enrolment != nil {
-		s.Status.Exit = hostobjects.EnrolmentExit(pod, w.Clock.Now())
+		s.Status.Exit = sandboxpod.EnrolmentExit(pod, w.Clock.Now())
 		return
 	}
-	s.Status.Exit = hostobjects.ExitOf(s, pod, w.Clock.Now())
+	s.Status.Exit = podstate.ExitOf(s, pod, w.Clock.Now())
 	if began := s.Status.Exit.StartedAt; began != nil && s.Status.ReadyAt == nil {
 		s.Status.ReadyAt = &metav1.MicroTime{Time: began.Time}
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/canary"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
@@ -81,7 +82,7 @@ func (r *Step) Ask(_ context.Context, w *step.Work) (lifecycle.Obstacle, error) 
 
 // readyFor returns for how much longer the answer of a pod counts. It asks a new pod, and does not wait for the answer.
 func (r *Step) readyFor(s *v1alpha1.Sandbox, pod *corev1.Pod) time.Duration {
-	address := hostobjects.ToolServerAddress(s, pod)
+	address := sandboxpod.ToolServerAddress(s, pod)
 	kept, _ := r.asked.Get(pod.UID)
 	q, _ := kept.(*question)
 	switch {

@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/sandboxes/internal/objects"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/sandboxes/internal/step"
@@ -25,7 +25,7 @@ type Step struct{ *setup.Clusters }
 // Delete deletes a Sandbox whose claim or session has ended.
 func (r *Step) Delete(ctx context.Context, s *v1alpha1.Sandbox) error {
 	if s.Spec.Agent != nil { // somebody may have removed its session's finalizer
-		err := r.DeleteSecrets(ctx, s.Namespace, hostobjects.TokenSecretName(s.Name), hostobjects.InputSecretName(s.Name))
+		err := r.DeleteSecrets(ctx, s.Namespace, sandboxpod.TokenSecretName(s.Name), sandboxpod.InputSecretName(s.Name))
 		if err != nil {
 			return err
 		}

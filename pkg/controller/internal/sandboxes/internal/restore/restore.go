@@ -12,6 +12,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/reuse"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
@@ -34,13 +35,13 @@ type Step struct {
 func (r *Step) Advance(ctx context.Context, w *step.Work) (lifecycle.Obstacle, error) {
 	s := w.Sandbox
 	pod := w.Pod
-	container := v1alpha1.RestoredContainer{PodUID: pod.UID, Restarts: hostobjects.Restarts(pod)}
+	container := v1alpha1.RestoredContainer{PodUID: pod.UID, Restarts: podstate.Restarts(pod)}
 	if w.Claim.Snapshot == nil || ptr.Equal(s.Status.Restored, &container) {
 		r.Restores.Forget(w.Key())
 		return lifecycle.Obstacle{}, nil
 	}
 	if !hostobjects.PodReady(pod) {
-		if w.AwaitsFirstRestore() && lifecycle.LacksImage(s.Spec.Class.Image, hostobjects.ObservePod(pod)) {
+		if w.AwaitsFirstRestore() && lifecycle.LacksImage(s.Spec.Class.Image, podstate.Observe(pod)) {
 			return r.seekImage(ctx, w)
 		}
 		return lifecycle.Obstacle{}, nil
@@ -140,7 +141,7 @@ func (o restoreOrder) findPod(ctx context.Context, snapshot *v1alpha1.SandboxSna
 		return snapshotapi.Pod{}, err
 	}
 	target, image, runs := o.ToolServerOf(o.sandbox, pod)
-	if !runs || pod.UID != o.container.PodUID || hostobjects.Restarts(pod) != o.container.Restarts {
+	if !runs || pod.UID != o.container.PodUID || podstate.Restarts(pod) != o.container.Restarts {
 		return target, errors.New("its container is not running")
 	}
 	if lifecycle.CompareImage(image, snapshot) != lifecycle.ImageSame {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/reuse"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/peers"
@@ -54,7 +55,7 @@ func (r *Step) Join(ctx context.Context, w *step.Work) (lifecycle.Obstacle, erro
 		return lifecycle.Obstacle{}, err
 	}
 	pods[s.Spec.Group.Member] = w.Pod
-	roster, incomplete := hostobjects.Roster(s.Spec.Group, pods)
+	roster, incomplete := sandboxpod.Roster(s.Spec.Group, pods)
 	due := delivery{s.Status.Use.ContainerID, fmt.Sprint(roster)}
 	sent := r.Deliveries.Get(w.Key(), due)
 	if sent == nil {

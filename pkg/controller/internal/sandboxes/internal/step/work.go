@@ -17,6 +17,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/keys"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
@@ -77,7 +78,7 @@ func (w *Work) RequeueIn(delays ...time.Duration) {
 // Observe sets the pod as the later steps and the status see it. Its readiness may differ from the kubelet's report.
 func (w *Work) Observe(pod *corev1.Pod) {
 	w.Pod = pod
-	w.Seen.Pod = hostobjects.ObservePod(pod)
+	w.Seen.Pod = podstate.Observe(pod)
 }
 
 // AwaitsFirstRestore reports whether the Sandbox's pod has never had its claim's snapshot, so that nobody has used it.

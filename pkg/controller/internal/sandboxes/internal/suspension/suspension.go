@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/sandboxes/internal/objects"
@@ -89,12 +89,12 @@ func (r *Step) awaitsEnd(w *step.Work, pod *corev1.Pod) bool {
 func (r *Step) stopPod(ctx context.Context, w *step.Work, pod *corev1.Pod) error {
 	s := w.Sandbox
 	grace := s.Spec.TerminationGracePeriodSeconds
-	_, ended := hostobjects.AgentEnded(pod)
+	_, ended := podstate.AgentEnded(pod)
 	unrecorded := ended && s.Status.Exit == nil && pod.UID == s.Status.PodUID
 	switch {
 	case pod.DeletionTimestamp != nil && grace == nil:
 		return nil
-	case pod.DeletionTimestamp == nil && unrecorded && !hostobjects.NeverBegins(pod):
+	case pod.DeletionTimestamp == nil && unrecorded && !podstate.NeverBegins(pod):
 		pods.RecordExit(w, pod)
 		if err := w.Checkpoint(ctx); err != nil {
 			return err
