@@ -201,8 +201,8 @@ func withAnHourFor(t *testing.T, file, constant, value string) program {
 	require.Contains(t, text, short, "the real timeout must stay short")
 	folder := t.TempDir()
 	changed := strings.Replace(text, short, constant+" = time.Hour", 1)
-	require.NoError(t, os.WriteFile(folder+"/"+file, []byte(changed), 0o644))
-	overlay := fmt.Appendf(nil, `{"Replace": {%q: %q}}`, source, folder+"/"+file)
+	require.NoError(t, os.WriteFile(folder+"/changed.go", []byte(changed), 0o644))
+	overlay := fmt.Appendf(nil, `{"Replace": {%q: %q}}`, source, folder+"/changed.go")
 	require.NoError(t, os.WriteFile(folder+"/overlay.json", overlay, 0o644))
 	return build(t, "-overlay", folder+"/overlay.json")
 }
@@ -227,7 +227,7 @@ func (p program) terminates(t *testing.T) {
 
 func boundsMemory(t *testing.T) {
 	// Answers that outlast their turns overlap, and then the peak depends on the machine's speed.
-	cmd, url := withAnHourFor(t, "request.go", "maxTurn", "2 * time.Second").serve(t, nil)
+	cmd, url := withAnHourFor(t, "internal/mcptools/request.go", "maxTurn", "2 * time.Second").serve(t, nil)
 	var callers sync.WaitGroup
 	for range 8 {
 		callers.Go(func() {

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/mcptools"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 )
 
@@ -26,14 +27,16 @@ func newPythonSandbox(t *testing.T) *sandbox {
 
 func TestRunCode(t *testing.T) {
 	s := newPythonSandbox(t)
-	run := func(code string) codeResult { return succeed[codeResult](s, "run_code", codeInput{Code: code}) }
+	run := func(code string) mcptools.CodeResult {
+		return succeed[mcptools.CodeResult](s, "run_code", mcptools.CodeInput{Code: code})
+	}
 
-	assert.Equal(t, codeResult{Stdout: "é\nchild\n", Result: "42\n"}, run("import os; x = 20; print('é'); os.system('echo child'); x + 22"))
+	assert.Equal(t, mcptools.CodeResult{Stdout: "é\nchild\n", Result: "42\n"}, run("import os; x = 20; print('é'); os.system('echo child'); x + 22"))
 	assert.Regexp(t, "(?s)1 / 0.*ZeroDivisionError", run("1 / 0").Error)
-	assert.True(t, succeed[codeResult](s, "run_code", codeInput{Code: "while True: pass", TimeoutSeconds: 0.2}).TimedOut)
+	assert.True(t, succeed[mcptools.CodeResult](s, "run_code", mcptools.CodeInput{Code: "while True: pass", TimeoutSeconds: 0.2}).TimedOut)
 	assert.Equal(t, "20\n", run("x").Result, "a timeout keeps the context")
 
-	picture := s.call("run_code", codeInput{Code: "class Picture:\n  def _repr_png_(self): return b'png'\nPicture()"})
+	picture := s.call("run_code", mcptools.CodeInput{Code: "class Picture:\n  def _repr_png_(self): return b'png'\nPicture()"})
 	require.Len(t, picture.Content, 2)
 	assert.Equal(t, &mcp.ImageContent{MIMEType: "image/png", Data: []byte("png")}, picture.Content[1])
 
@@ -43,18 +46,18 @@ func TestRunCode(t *testing.T) {
 
 func TestRunCode_Restart_DropsTheVariablesFirst(t *testing.T) {
 	s := newPythonSandbox(t)
-	run := func(in any) codeResult { return succeed[codeResult](s, "run_code", in) }
+	run := func(in any) mcptools.CodeResult { return succeed[mcptools.CodeResult](s, "run_code", in) }
 
-	run(codeInput{Code: "x = 1"})
-	assert.Equal(t, "False\n", run(codeInput{Code: "y = 1; 'x' in dir()", Restart: true}).Result)
-	s.refusal("run_code", codeInput{Restart: true, TimeoutSeconds: -1})
-	assert.Equal(t, "1\n", run(codeInput{Code: "y"}).Result, "a refused call does not restart")
-	assert.Equal(t, codeResult{}, run(map[string]any{"restart": true}))
-	assert.Contains(t, run(codeInput{Code: "y"}).Error, "NameError")
+	run(mcptools.CodeInput{Code: "x = 1"})
+	assert.Equal(t, "False\n", run(mcptools.CodeInput{Code: "y = 1; 'x' in dir()", Restart: true}).Result)
+	s.refusal("run_code", mcptools.CodeInput{Restart: true, TimeoutSeconds: -1})
+	assert.Equal(t, "1\n", run(mcptools.CodeInput{Code: "y"}).Result, "a refused call does not restart")
+	assert.Equal(t, mcptools.CodeResult{}, run(map[string]any{"restart": true}))
+	assert.Contains(t, run(mcptools.CodeInput{Code: "y"}).Error, "NameError")
 }
 
 func TestRunCode_HugeException_IsBounded(t *testing.T) {
-	result := succeed[codeResult](newPythonSandbox(t), "run_code", codeInput{Code: "raise ValueError('x' * (4 << 20))"})
+	result := succeed[mcptools.CodeResult](newPythonSandbox(t), "run_code", mcptools.CodeInput{Code: "raise ValueError('x' * (4 << 20))"})
 	assert.LessOrEqual(t, len(result.Error), 256<<10)
 	assert.True(t, result.Truncated || strings.Contains(result.Error, "characters are left out"))
 }
@@ -120,5 +123,5 @@ func TestRunCode_WithoutAnyInterpreter_IsNotListed_AndSaysWhy(t *testing.T) {
 		require.NoError(t, err)
 		assert.NotEqual(t, "run_code", tool.Name)
 	}
-	assert.Contains(t, s.refusal("run_code", codeInput{Code: "1"}), "code needs Python, bash or Node.js")
+	assert.Contains(t, s.refusal("run_code", mcptools.CodeInput{Code: "1"}), "code needs Python, bash or Node.js")
 }

@@ -18,34 +18,35 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/mcpserver"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/mcptools"
 )
 
 func TestRunCommand(t *testing.T) {
 	t.Setenv("INHERITED", "a")
 	t.Setenv("REPLACED", "old")
-	large := strings.Repeat("x", maxContent)
+	large := strings.Repeat("x", mcptools.MaxContent)
 	for name, tt := range map[string]struct {
-		in   commandInput
-		want commandResult
+		in   mcptools.CommandInput
+		want mcptools.CommandResult
 	}{
-		"a failure: a result":        {commandInput{Command: "echo a; echo b >&2; exit 3"}, commandResult{ExitCode: 3, Stdout: "a\n", Stderr: "b\n"}},
-		"its group signalled: 143":   {commandInput{Command: "kill 0"}, commandResult{ExitCode: 143}},
-		"args: no shell":             {commandInput{Args: []string{"echo", "$HOME;"}}, commandResult{Stdout: "$HOME;\n"}},
-		"args: found from cwd":       {commandInput{Args: []string{"./own"}, Cwd: "bin"}, commandResult{Stdout: "own\n"}},
-		"args: found by their PATH":  {commandInput{Args: []string{"own"}, Env: []string{"PATH=/none:bin"}}, commandResult{Stdout: "own\n"}},
-		"an absolute cwd: in PWD":    {commandInput{Args: []string{"printenv", "PWD"}, Cwd: "/usr"}, commandResult{Stdout: "/usr\n"}},
-		"env: added to the server's": {commandInput{Command: "echo $INHERITED$REPLACED", Env: []string{"REPLACED=b"}}, commandResult{Stdout: "ab\n"}},
-		"no stdin: at its end":       {commandInput{Command: "cat", TimeoutSeconds: 3600}, commandResult{}},
-		"a MiB: whole":               {commandInput{Command: "cat", Stdin: large}, commandResult{Stdout: large}},
-		"more: its end":              {commandInput{Command: "cat >&2", Stdin: "a" + large}, commandResult{Stderr: large, Truncated: true}},
-		"cut in a character: clean":  {commandInput{Command: "cat", Stdin: "€" + large[1:]}, commandResult{Stdout: large[1:], Truncated: true}},
-		"not UTF-8: replaced":        {commandInput{Command: `printf 'a\377b\342\202'`}, commandResult{Stdout: "a\ufffdb\ufffd"}},
-		"zero bytes: fewer are kept": {commandInput{Command: "head -c 1000000 /dev/zero"}, commandResult{Stdout: string(make([]byte, 256<<10)), Truncated: true}},
+		"a failure: a result":        {mcptools.CommandInput{Command: "echo a; echo b >&2; exit 3"}, mcptools.CommandResult{ExitCode: 3, Stdout: "a\n", Stderr: "b\n"}},
+		"its group signalled: 143":   {mcptools.CommandInput{Command: "kill 0"}, mcptools.CommandResult{ExitCode: 143}},
+		"args: no shell":             {mcptools.CommandInput{Args: []string{"echo", "$HOME;"}}, mcptools.CommandResult{Stdout: "$HOME;\n"}},
+		"args: found from cwd":       {mcptools.CommandInput{Args: []string{"./own"}, Cwd: "bin"}, mcptools.CommandResult{Stdout: "own\n"}},
+		"args: found by their PATH":  {mcptools.CommandInput{Args: []string{"own"}, Env: []string{"PATH=/none:bin"}}, mcptools.CommandResult{Stdout: "own\n"}},
+		"an absolute cwd: in PWD":    {mcptools.CommandInput{Args: []string{"printenv", "PWD"}, Cwd: "/usr"}, mcptools.CommandResult{Stdout: "/usr\n"}},
+		"env: added to the server's": {mcptools.CommandInput{Command: "echo $INHERITED$REPLACED", Env: []string{"REPLACED=b"}}, mcptools.CommandResult{Stdout: "ab\n"}},
+		"no stdin: at its end":       {mcptools.CommandInput{Command: "cat", TimeoutSeconds: 3600}, mcptools.CommandResult{}},
+		"a MiB: whole":               {mcptools.CommandInput{Command: "cat", Stdin: large}, mcptools.CommandResult{Stdout: large}},
+		"more: its end":              {mcptools.CommandInput{Command: "cat >&2", Stdin: "a" + large}, mcptools.CommandResult{Stderr: large, Truncated: true}},
+		"cut in a character: clean":  {mcptools.CommandInput{Command: "cat", Stdin: "€" + large[1:]}, mcptools.CommandResult{Stdout: large[1:], Truncated: true}},
+		"not UTF-8: replaced":        {mcptools.CommandInput{Command: `printf 'a\377b\342\202'`}, mcptools.CommandResult{Stdout: "a\ufffdb\ufffd"}},
+		"zero bytes: fewer are kept": {mcptools.CommandInput{Command: "head -c 1000000 /dev/zero"}, mcptools.CommandResult{Stdout: string(make([]byte, 256<<10)), Truncated: true}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSandbox(t)
 			s.sh(`mkdir bin; printf '#!/bin/sh\necho own' > bin/own; chmod +x bin/own`)
-			assert.Equal(t, tt.want, succeed[commandResult](s, "run_command", tt.in))
+			assert.Equal(t, tt.want, succeed[mcptools.CommandResult](s, "run_command", tt.in))
 		})
 	}
 }
@@ -53,7 +54,7 @@ func TestRunCommand(t *testing.T) {
 func TestRunCommand_Refused_SaysWhatToDo(t *testing.T) {
 	s := newSandbox(t, func(s *server) { s.runner.Shell = "/none/sh" })
 	ok := []string{"true"}
-	for want, in := range map[string]commandInput{
+	for want, in := range map[string]mcptools.CommandInput{
 		"this image has no /none/sh: give args": {Command: "true"},
 		"give either command":                   {},
 		"either command or args":                {Command: "true", Args: ok},
@@ -61,28 +62,28 @@ func TestRunCommand_Refused_SaysWhatToDo(t *testing.T) {
 		"start longer work in the background":   {Args: ok, TimeoutSeconds: 3601},
 		"none is not a folder":                  {Args: ok, Cwd: "none"},
 		`env has the entry "A"`:                 {Args: ok, Env: []string{"A"}},
-		"max_output_bytes must be between":      {Args: ok, MaxOutputBytes: maxContent + 1},
+		"max_output_bytes must be between":      {Args: ok, MaxOutputBytes: mcptools.MaxContent + 1},
 		`no program "none" in PATH`:             {Args: []string{"none"}},
 		"permission denied: check the mode":     {Args: []string{os.DevNull}},
 		"pass long text through stdin":          {Args: []string{"true", strings.Repeat("x", 3<<20)}},
 	} {
 		assert.Contains(t, s.refusal("run_command", in), want)
 	}
-	assert.Zero(t, succeed[commandResult](s, "run_command", commandInput{Args: ok}), "args need no shell")
+	assert.Zero(t, succeed[mcptools.CommandResult](s, "run_command", mcptools.CommandInput{Args: ok}), "args need no shell")
 }
 
 func TestRunCommand_TheClassesShell_ElseSh(t *testing.T) {
 	for shell, want := range map[string]string{"bash": "1 2 3\n", "/bin/bash": "1 2 3\n", "none": "/bin/sh\n", "/none/bash": "/bin/sh\n", "": "/bin/sh\n"} {
 		s := newSandbox(t, func(s *server) { s.runner.Shell = s.runner.FindShell(shell) })
 		assert.Equal(t, want, s.sh(`case $0 in *bash) source /dev/null && echo {1..3};; *) echo $0;; esac`), shell)
-		assert.Contains(t, s.describeRunCommand(), "a new "+s.runner.Shell+" each time, in the working folder "+s.files.Workdir)
+		assert.Contains(t, s.description("run_command"), "a new "+s.runner.Shell+" each time, in the working folder "+s.files.Workdir)
 	}
 }
 
 func TestRunCommand_WithoutATimeout_GetsTheClasses(t *testing.T) {
 	s := newSandbox(t, func(s *server) { s.defaultTimeout = time.Millisecond })
-	assert.True(t, succeed[commandResult](s, "run_command", commandInput{Command: "sleep 600"}).TimedOut)
-	assert.False(t, succeed[commandResult](s, "run_command", commandInput{Command: "true", TimeoutSeconds: 60}).TimedOut)
+	assert.True(t, succeed[mcptools.CommandResult](s, "run_command", mcptools.CommandInput{Command: "sleep 600"}).TimedOut)
+	assert.False(t, succeed[mcptools.CommandResult](s, "run_command", mcptools.CommandInput{Command: "true", TimeoutSeconds: 60}).TimedOut)
 }
 
 func TestRunCommand_Silent_ReportsProgress(t *testing.T) {
@@ -96,7 +97,7 @@ func TestRunCommand_Silent_ReportsProgress(t *testing.T) {
 		}
 	}})
 	result, err := session.CallTool(waittest.Context(t), &mcp.CallToolParams{
-		Name: "run_command", Meta: mcp.Meta{"progressToken": "p"}, Arguments: commandInput{Command: "cat gate"},
+		Name: "run_command", Meta: mcp.Meta{"progressToken": "p"}, Arguments: mcptools.CommandInput{Command: "cat gate"},
 	})
 	require.NoError(t, err)
 	assert.Contains(t, textOf(result), `"exit_code":0`)
@@ -120,8 +121,8 @@ func (s *sandbox) watchFamily() func() bool {
 func TestRunCommand_Timeout_KillsTheGroup(t *testing.T) {
 	s := newSandbox(t)
 	ended := s.watchFamily()
-	got := succeed[commandResult](s, "run_command", commandInput{Command: family, TimeoutSeconds: 1})
-	want := commandResult{ExitCode: 137, Stdout: "begun\n", TimedOut: true}
+	got := succeed[mcptools.CommandResult](s, "run_command", mcptools.CommandInput{Command: family, TimeoutSeconds: 1})
+	want := mcptools.CommandResult{ExitCode: 137, Stdout: "begun\n", TimedOut: true}
 	if _, err := os.Stat(filepath.Join(s.files.Workdir, "begun")); err != nil && got.Stdout == "" {
 		want.Stdout = "" // On a slow machine, the timeout can come before the first output.
 	}
@@ -139,7 +140,7 @@ func TestRunCommand_Timeout_KillsAllDescendants_AndNothingElse(t *testing.T) {
 			s := newSandbox(t)
 			ended := s.watchFamily()
 			bystander := s.sh("setsid sleep 600 >/dev/null 2>&1 & echo $!")
-			assert.True(t, succeed[commandResult](s, "run_command", commandInput{Command: "exec 3>alive; " + escapes, TimeoutSeconds: 1}).TimedOut)
+			assert.True(t, succeed[mcptools.CommandResult](s, "run_command", mcptools.CommandInput{Command: "exec 3>alive; " + escapes, TimeoutSeconds: 1}).TimedOut)
 			assert.Eventually(t, ended, patience, tick)
 			assert.NotContains(t, s.sh("cat /proc/"+strings.TrimSpace(bystander)+"/status; kill "+bystander), "zombie")
 		})
@@ -179,11 +180,11 @@ func TestRunCommand_CancelledByNotification_KillsOnlyThatClients(t *testing.T) {
 
 func TestRunCommand_BackgroundChildHoldsThePipes_AnsweredAndItLivesOn(t *testing.T) {
 	s := newSandbox(t)
-	got := succeed[commandResult](s, "run_command", commandInput{
+	got := succeed[mcptools.CommandResult](s, "run_command", mcptools.CommandInput{
 		Command: "mkfifo gate back; exec 3<&0; (cat gate && head -c 3000000 /dev/zero && echo alive > back) & echo started",
 		Stdin:   strings.Repeat("unread", 100_000),
 	})
-	assert.Equal(t, commandResult{Stdout: "started\n", OutputMayBeMissing: true}, got)
+	assert.Equal(t, mcptools.CommandResult{Stdout: "started\n", OutputMayBeMissing: true}, got)
 	assert.Equal(t, "alive\n", s.sh("echo > gate; cat back"))
 }
 
@@ -203,7 +204,7 @@ func TestRunCommand_ProgressToken_OutputIsSentWhileItRuns(t *testing.T) {
 		// After each write, the command waits until the client has heard it.
 		result, err := session.CallTool(waittest.Context(t), &mcp.CallToolParams{
 			Name: "run_command", Meta: mcp.Meta{"progressToken": "p"},
-			Arguments: commandInput{Command: `mkfifo a b €; printf 'a\342'; cat a; printf b >&2; cat b; printf '\202\254'; cat €`},
+			Arguments: mcptools.CommandInput{Command: `mkfifo a b €; printf 'a\342'; cat a; printf b >&2; cat b; printf '\202\254'; cat €`},
 		})
 		require.NoError(t, err)
 		require.Contains(t, textOf(result), `"stdout":"a€","timed_out":false`)
@@ -211,13 +212,4 @@ func TestRunCommand_ProgressToken_OutputIsSentWhileItRuns(t *testing.T) {
 			assert.Equal(t, want, waittest.Receive(t, heard))
 		}
 	}
-}
-
-func TestOutput_ByteByByte_SentInWholeCharacters(t *testing.T) {
-	var sent []string
-	out := &output{send: func(_, text string) { sent = append(sent, text) }}
-	for _, b := range []byte("aé€😀\xe2b") {
-		out.write([]byte{b})
-	}
-	assert.Equal(t, []string{"a", "é", "€", "😀", "\ufffdb"}, sent)
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/volumecheck"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/archive"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/environment"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/users"
 )
@@ -20,11 +21,11 @@ func (o Options) checkDataVolumes() error {
 	}
 	container := volumecheck.Container{
 		MountPoints: points,
-		OwnFolders:  slices.Concat([]string{toolsPath, "/etc", "/run", "/tmp"}, o.ReuseVolumes, o.SnapshotVolumes),
+		OwnFolders:  slices.Concat([]string{environment.ToolsPath, "/etc", "/run", "/tmp"}, o.ReuseVolumes, o.SnapshotVolumes),
 	}
 	var commandUser *users.User // nil is the tool server's own
 	if o.FullRoot {
-		commandUser = imageUsers.Expect(o.User, o.UID)
+		commandUser = environment.ImageUsers.Expect(o.User, o.UID)
 		if err := commandUser.Check(); err != nil {
 			return err
 		}

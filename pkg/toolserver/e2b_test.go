@@ -10,6 +10,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/environment"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/mcptools"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 )
 
@@ -27,12 +29,12 @@ func (s *sandbox) runAsE2B(line string) string {
 
 func TestE2BVariables_AreSetFromTheFirstRequestOfAnSDKOn(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "e2b")
-	s := newSandbox(t, func(s *server) { s.e2bVariables.file = file })
+	s := newSandbox(t, func(s *server) { s.e2bVariables.File = file })
 	assert.Equal(t, "\n", s.sh(printE2B))
 	assert.Contains(t, s.runAsE2B(printE2B), "true 0123 shell")
 	assert.Equal(t, "true 0123 shell\n", s.sh(printE2B))
 
-	restarted, err := newRunner(t.TempDir(), &variables{}, loadVariables(file, false)).Environment()
+	restarted, err := environment.NewRunner(t.TempDir(), &environment.Variables{}, environment.LoadVariables(file, false)).Environment()
 	require.NoError(t, err)
 	assert.Equal(t, "0123", restarted.Get("E2B_SANDBOX_ID"))
 }
@@ -40,10 +42,10 @@ func TestE2BVariables_AreSetFromTheFirstRequestOfAnSDKOn(t *testing.T) {
 func TestE2BVariables_YieldToTheImageAndTheCaller(t *testing.T) {
 	t.Setenv("E2B_TEMPLATE_ID", "image")
 	s := newSandbox(t)
-	s.variables.set(process.Environment{"E2B_SANDBOX_ID=claim"})
+	s.variables.Set(process.Environment{"E2B_SANDBOX_ID=claim"})
 	assert.Contains(t, s.runAsE2B(printE2B), "true claim image")
-	own := commandInput{Command: printE2B, Env: []string{"E2B_SANDBOX=command"}}
-	assert.Equal(t, "command claim image\n", succeed[commandResult](s, "run_command", own).Stdout)
+	own := mcptools.CommandInput{Command: printE2B, Env: []string{"E2B_SANDBOX=command"}}
+	assert.Equal(t, "command claim image\n", succeed[mcptools.CommandResult](s, "run_command", own).Stdout)
 }
 
 func TestExecute_ForE2B_AnswersBeforeTheCodeBegins(t *testing.T) {

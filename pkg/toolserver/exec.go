@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/environment"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/snapshot"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/template"
@@ -26,17 +27,17 @@ func Exec(args []string) error {
 	if err != nil {
 		return err
 	}
-	ofClaim := loadVariables(variablesFile, false)
-	ofE2B := loadVariables(e2bVariablesFile, false)
+	ofClaim := environment.LoadVariables(environment.VariablesFile, false)
+	ofE2B := environment.LoadVariables(environment.E2bVariablesFile, false)
 	ofTemplate := template.Load(templateFile)
 	var runner *process.Runner
-	if settings := loadFullRoot(fullRootFile); settings == nil {
-		runner = ofTemplate.Runner(newRunner(workdir, ofClaim, ofE2B))
+	if settings := environment.LoadFullRoot(environment.FullRootFile); settings == nil {
+		runner = ofTemplate.Runner(environment.NewRunner(workdir, ofClaim, ofE2B))
 		if ofTemplate.Workdir != "" && os.Chdir(ofTemplate.Workdir) == nil {
 			workdir = ofTemplate.Workdir
 		}
 	} else {
-		runner = ofTemplate.Runner(settings.newRunner(ofClaim, ofE2B)).Default()
+		runner = ofTemplate.Runner(settings.NewRunner(ofClaim, ofE2B)).Default()
 		if workdir == settings.ContainerDir && os.Chdir(runner.Files.Workdir) == nil {
 			workdir = runner.Files.Workdir
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/mcptools"
 )
 
 // fileCall calls a procedure of the filesystem service, or a plain route such as "GET /files?path=a".
@@ -45,9 +46,9 @@ func (s *sandbox) mustFileCall(route, body string) string {
 func TestList_IsListFiles_WithoutTheClassesLimit(t *testing.T) {
 	s := newSandbox(t, limited)
 	s.sh(`mkdir -p a/b many; touch a/b/c "$(printf '\377')"; ln -s a link; cd many; seq 1000 | xargs touch`)
-	for _, in := range []listInput{{}, {Path: "a", Depth: 8}, {Path: "link"}, {Path: "a/b/c"}, {Path: "many"}} {
+	for _, in := range []mcptools.ListInput{{}, {Path: "a", Depth: 8}, {Path: "link"}, {Path: "a/b/c"}, {Path: "many"}} {
 		got := s.mustFileCall("List", fmt.Sprintf(`{"path":%q,"depth":%d}`, in.Path, in.Depth))
-		in.MaxOutputBytes = maxContent
+		in.MaxOutputBytes = mcptools.MaxContent
 		assert.JSONEq(t, textOf(s.call("list_files", in)), got)
 		assert.Contains(t, got, `"truncated":false`)
 	}
@@ -116,7 +117,7 @@ func TestDelete_IsRemoveFile_AndRemoveTakesAnything(t *testing.T) {
 		var got rpcError
 		_, answer := s.fileCall("Delete", fmt.Sprintf(`{"path":%q}`, path))
 		require.NoError(t, json.Unmarshal([]byte(answer), &got))
-		assert.Equal(t, s.refusal("remove_file", removeInput{Path: path}), got.Message)
+		assert.Equal(t, s.refusal("remove_file", mcptools.RemoveInput{Path: path}), got.Message)
 	}
 	s.mustFileCall("Remove", `{"path":"other"}`)
 	s.mustFileCall("Remove", `{"path":"none"}`)
@@ -230,6 +231,6 @@ func TestSlowTransfers_HoldUpNoOtherCall_AndShowNoHalfFile(t *testing.T) {
 	}, patience, tick)
 	assert.Equal(t, "old\n", s.mustFileCall("GET /files?path=file", ""))
 	s.mustFileCall("POST /files?path=file", "written")
-	succeed[editResult](s, "edit_file", editInput{"file", "written", "edited"})
+	succeed[mcptools.EditResult](s, "edit_file", mcptools.EditInput{"file", "written", "edited"})
 	assert.Equal(t, "edited", s.mustFileCall("GET /files?path=file", ""))
 }

@@ -9,14 +9,12 @@ import (
 	"strings"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/trust"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/environment"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
 )
 
 // reasonPrepareFailed is spelled here because the API's package would bring Kubernetes' libraries with it.
 const reasonPrepareFailed = "PrepareFailed"
-
-// aptSettings are read before those of the image, which therefore win.
-const aptSettings = "APT::Sandbox::User \"root\";\n"
 
 // Prepare is the work of the init container: it copies the running program to folder, as sandbox-tools, and writes settings for apt
 // beside it. It may run again, also while that copy runs. A failure is written to terminationLog too, from where it reaches the claim.
@@ -31,7 +29,7 @@ func Prepare(folder, terminationLog string) error {
 }
 
 func install(folder string) error {
-	if err := filesystem.Replace(filepath.Join(folder, trust.AptFile), strings.NewReader(aptSettings), 0o644); err != nil {
+	if err := filesystem.Replace(filepath.Join(folder, trust.AptFile), strings.NewReader(environment.AptSettings), 0o644); err != nil {
 		return err
 	}
 	path, err := os.Executable()
@@ -54,7 +52,7 @@ func PrepareTrust(folder string) error {
 			return err
 		}
 	}
-	if err := os.WriteFile(filepath.Join(folder, trust.AptFile), []byte(aptSettings), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(folder, trust.AptFile), []byte(environment.AptSettings), 0o644); err != nil {
 		return err
 	}
 	seenAt := filepath.Dir(folder)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/trust"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/environment"
 )
 
 func TestPrepareTrust_AfterARestart_FollowsNoLinkThatTheSandboxLeft(t *testing.T) {
@@ -24,5 +25,5 @@ func TestPrepareTrust_AfterARestart_FollowsNoLinkThatTheSandboxLeft(t *testing.T
 	assert.NoFileExists(t, victim)
 	settings, err := os.ReadFile(filepath.Join(folder, trust.AptFile))
 	require.NoError(t, err)
-	assert.Equal(t, aptSettings+`Acquire::https::CAInfo "`+tools+`/ca-bundle.crt";`+"\n", string(settings))
+	assert.Equal(t, environment.AptSettings+`Acquire::https::CAInfo "`+tools+`/ca-bundle.crt";`+"\n", string(settings))
 }

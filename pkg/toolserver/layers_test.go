@@ -17,18 +17,14 @@ import (
 
 // Whatever a caller names must go through package filesystem and process.Runner, which alone know whose rights apply.
 func TestFronts_ReachNeitherFilesNorProcessesThemselves(t *testing.T) {
-	startUp := []string{
-		"apt.go", "environment.go", "exec.go", "fullroot.go", "fullroot_runners.go", "install.go", "server.go",
-		"sudo.go", "users.go",
-	}
 	direct := regexp.MustCompile(`^((os|user|exec|syscall|unix)\.\w+|filepath\.(Walk|WalkDir|Glob|EvalSymlinks|Abs))$`)
 	harmless := []string{"syscall.Signal", "unix.SignalNum", "unix.SignalName", "unix.ErrnoName"}
-	for _, pattern := range []string{"*.go", "internal/front/*.go", "internal/listing/*.go"} {
+	for _, pattern := range []string{"internal/mcptools/*.go", "internal/front/*.go", "internal/listing/*.go"} {
 		names, err := filepath.Glob(pattern)
 		require.NoError(t, err)
 		require.NotEmpty(t, names)
 		for _, name := range names {
-			if strings.HasSuffix(name, "_test.go") || slices.Contains(startUp, name) {
+			if strings.HasSuffix(name, "_test.go") {
 				continue
 			}
 			file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)

@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/mcptools"
 )
 
 // heredoc is a command line that writes this many bytes to a file.
@@ -19,7 +21,7 @@ func TestLongCommandLine_RunsOnEveryRoute(t *testing.T) {
 	s := newSandbox(t, func(s *server) { s.runner.Env.Set("HOME", t.TempDir()) })
 	const size = 140_000
 	s.sh(heredoc("run_command", size))
-	s.awaitExit(succeed[processResult](s, "start_process", startInput{Command: heredoc("start_process", size)}).PID)
+	s.awaitExit(succeed[mcptools.ProcessResult](s, "start_process", mcptools.StartInput{Command: heredoc("start_process", size)}).PID)
 	s.begin(shell(heredoc("run", size))).finish()
 	s.start(shell(heredoc("start", size))).finish()
 	s.start(shell(heredoc("terminal", size)+"test -t 0 || rm terminal", "pty", object{})).finish()
@@ -51,7 +53,7 @@ func TestLongVariable_IsRefusedWithTheRemedy(t *testing.T) {
 	s := newSandbox(t)
 	long := strings.Repeat("x", 3<<20)
 	const want = `the variable "BIG" has \d+ bytes.*pass long text through stdin`
-	assert.Regexp(t, want, s.refusal("start_process", startInput{Command: "true", Env: []string{"BIG=" + long}}))
+	assert.Regexp(t, want, s.refusal("start_process", mcptools.StartInput{Command: "true", Env: []string{"BIG=" + long}}))
 	got := s.start(object{"process": object{"cmd": "true", "envs": object{"BIG": long}}}).finish().err
 	assert.Equal(t, "invalid_argument", got.Code)
 	assert.Regexp(t, want, got.Message)

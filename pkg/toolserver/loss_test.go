@@ -110,7 +110,7 @@ func TestRun_CannotStart_HasAnErrno_UnlessTheSandboxIsToBlame(t *testing.T) {
 	} {
 		assert.Equal(t, tt.errno, s.begin(object{"process": tt.process}).finish().err.Errno, tt.process["cmd"])
 	}
-	s.variables.awaited = true
+	s.variables.Awaited = true
 	got := s.begin(shell("true")).finish().err
 	assert.Contains(t, got.Message, "has not received its environment variables")
 	assert.Empty(t, got.Errno)

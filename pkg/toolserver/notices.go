@@ -1,10 +1,13 @@
 package toolserver
 
-import "github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/diskguard"
+import (
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/diskguard"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/environment"
+)
 
 // notices has what any result tells about the sandbox as a whole.
 type notices struct {
-	network *network
+	network *environment.Network
 	disk    *diskguard.Guard
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/disklimit"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/nameserver"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/volumecheck"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/environment"
 )
 
 // Options are the flags of sandbox-tools serve.
@@ -65,4 +66,11 @@ type Options struct {
 	ReuseVolumes []string
 	// DataVolumes are shared with other sandboxes. The tool server checks them, and then leaves them to the commands.
 	DataVolumes []volumecheck.Mount
+}
+
+func (o Options) environment() environment.Config {
+	return environment.Config{
+		Workdir: o.Workdir, FullRoot: o.FullRoot, Sudo: o.Sudo, Evaluations: o.Evaluations, User: o.User, UID: o.UID,
+		NameServer: o.NameServer,
+	}
 }

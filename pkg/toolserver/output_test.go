@@ -13,6 +13,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/clip"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/mcptools"
 )
 
 const classLimit = 32 << 10
@@ -21,7 +22,7 @@ func limited(s *server) { s.maxOutput = classLimit }
 
 func TestOutputLimit_KeepsBothEnds_AndSavesAll(t *testing.T) {
 	s := newSandbox(t, limited)
-	got := succeed[commandResult](s, "run_command", commandInput{Command: "seq 200000; echo failed >&2"})
+	got := succeed[mcptools.CommandResult](s, "run_command", mcptools.CommandInput{Command: "seq 200000; echo failed >&2"})
 	assert.True(t, got.Truncated)
 	assert.InDelta(t, classLimit-50, clip.EncodedSize(got.Stdout+got.Stderr), 50)
 	assert.Equal(t, "failed\n", got.Stderr)
@@ -41,7 +42,7 @@ func TestOutputLimit_HoldsForAnyOutput(t *testing.T) {
 		"head -c 32768 /dev/zero | tr '\\0' a": false, "head -c 32769 /dev/zero | tr '\\0' a": true, "head -c 6000 /dev/zero": true,
 		"seq 3000; seq 3000 >&2": true, "yes € | head -n 99999 >&2": true, `yes "$(printf '\377')" | head -n 9999`: true, "true": false,
 	} {
-		got := succeed[commandResult](s, "run_command", commandInput{Command: command})
+		got := succeed[mcptools.CommandResult](s, "run_command", mcptools.CommandInput{Command: command})
 		assert.LessOrEqual(t, clip.EncodedSize(got.Stdout+got.Stderr), classLimit, command)
 		assert.Equal(t, truncated, got.Truncated, command)
 		assert.Equal(t, truncated, got.StdoutFile+got.StderrFile != "", command)
@@ -59,11 +60,11 @@ func TestOutputLimit_OfTheCallWins_AndPackagesLiftIt(t *testing.T) {
 	}
 	for tool, arguments := range map[string]map[string]any{"run_command": {"command": "cat file"}, "read_file": {"path": "file"}, "list_files": {"path": "many"}} {
 		assert.InDelta(t, classLimit-4000, size(tool, arguments, nil), 4200, tool)
-		assert.Greater(t, size(tool, arguments, mcp.Meta{metaFullOutput: true}), 2*classLimit, tool)
+		assert.Greater(t, size(tool, arguments, mcp.Meta{mcptools.MetaFullOutput: true}), 2*classLimit, tool)
 		arguments["max_output_bytes"] = 2 * classLimit
 		assert.Greater(t, size(tool, arguments, nil), classLimit+1000, tool)
 		arguments["max_output_bytes"] = 1
-		assert.Less(t, size(tool, arguments, nil), minLimit+300, tool)
+		assert.Less(t, size(tool, arguments, nil), mcptools.MinLimit+300, tool)
 	}
 }
 
@@ -73,7 +74,7 @@ func TestSavedOutput_StaysWithinItsBound(t *testing.T) {
 	s := newSandbox(t, limited, func(s *server) { s.saved = filesystem.NewSavedOutputs(folder, 400_000, nil) })
 	var files []string
 	for range 6 {
-		got := succeed[commandResult](s, "run_command", commandInput{Command: "seq 200000"})
+		got := succeed[mcptools.CommandResult](s, "run_command", mcptools.CommandInput{Command: "seq 200000"})
 		assert.Contains(t, got.Stdout, "only the first 100000 bytes of stdout are in "+got.StdoutFile)
 		files = append(files, got.StdoutFile)
 	}
@@ -84,7 +85,7 @@ func TestSavedOutput_StaysWithinItsBound(t *testing.T) {
 
 func TestSavedOutput_CannotBeWritten_TheResultSaysSo(t *testing.T) {
 	s := newSandbox(t, limited, func(s *server) { s.saved = filesystem.NewSavedOutputs(os.DevNull, DefaultMaxSaved, nil) })
-	got := succeed[commandResult](s, "run_command", commandInput{Command: "seq 200000"})
+	got := succeed[mcptools.CommandResult](s, "run_command", mcptools.CommandInput{Command: "seq 200000"})
 	assert.Regexp(t, `(?s)^1\n.*they could not be saved: .*200000\n$`, got.Stdout)
 	assert.Empty(t, got.StdoutFile)
 }

@@ -21,6 +21,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/mcptools"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/memory"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 )
@@ -310,10 +311,10 @@ func TestRun_LeavesTheTableOfBackgroundProcessesAlone(t *testing.T) {
 	for range 2 * process.MaxFinished {
 		s.begin(shell("true")).finish()
 	}
-	assert.Equal(t, new(7), succeed[processResult](s, "check_process", checkInput{PID: job.pid}).ExitCode)
+	assert.Equal(t, new(7), succeed[mcptools.ProcessResult](s, "check_process", mcptools.CheckInput{PID: job.pid}).ExitCode)
 
 	foreground := s.begin(shell("echo begun; exec sleep 600")).awaitOutput()
-	assert.Contains(t, s.refusal("check_process", checkInput{PID: foreground.pid}), "not started in the background")
+	assert.Contains(t, s.refusal("check_process", mcptools.CheckInput{PID: foreground.pid}), "not started in the background")
 	for range process.MaxRunning {
 		start("echo begun; exec sleep 600").awaitOutput()
 	}
@@ -421,7 +422,7 @@ func TestRun_AMemoryKill_IsReportedAsByRunCommand(t *testing.T) {
 		s.runner.KernelKills = s.memory.KernelKills
 	})
 	got := s.begin(shell("echo oom_kill 1 > " + events)).finish().end
-	want := succeed[commandResult](s, "run_command", commandInput{Command: "echo oom_kill 2 > " + events})
+	want := succeed[mcptools.CommandResult](s, "run_command", mcptools.CommandInput{Command: "echo oom_kill 2 > " + events})
 	assert.Contains(t, want.Notice, "While this command ran, a process was killed")
 	assert.Equal(t, &commandEnd{OutOfMemory: true, Notice: want.Notice}, got)
 	assert.Equal(t, &commandEnd{}, s.begin(shell("true")).finish().end)

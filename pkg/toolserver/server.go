@@ -14,27 +14,27 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"path/filepath"
 	"runtime/debug"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
 
-	"github.com/modelcontextprotocol/go-sdk/mcp"
-
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/httpx"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/canary"
-	"github.com/altairalabs/omnia-sandboxes/internal/protocol/mcpserver"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/peers"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/poduse"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/build"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/callers"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/cgroup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/diskguard"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/environment"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/front"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/gitbaseline"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/interpreter"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/mcptools"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/memory"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/metrics"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
@@ -44,8 +44,6 @@ import (
 )
 
 const (
-	// maxCalls is how many tool calls run at once.
-	maxCalls = 64
 	// softMemoryLimit is where the garbage collector begins to hurry: the container's memory is meant for the commands.
 	softMemoryLimit = 48 << 20
 	// shutdownTimeout is how long the last answers may take to be sent.
@@ -65,11 +63,11 @@ type server struct {
 	saved          *filesystem.SavedOutputs
 	memory         *memory.Watch
 	metrics        *metrics.Recorder
-	variables      *variables
-	e2bVariables   *variables
+	variables      *environment.Variables
+	e2bVariables   *environment.Variables
 	processes      *process.Table
 	interpreter    *interpreter.Interpreter
-	network        *network
+	network        *environment.Network
 	notices        notices
 	snapshots      *snapshot.Service // nil without snapshots
 	template       *template.Current
@@ -84,9 +82,7 @@ type server struct {
 	// gated serves the routes that wait for snapshots. renewGated builds it for the current runner.
 	gated      http.Handler
 	renewGated func()
-	// calls holds a token for each running call, and largeMessage one for the request whose turn it is.
-	calls, largeMessage chan struct{}
-	requests            mcpserver.StatelessRequests
+	limits     *mcptools.Limits
 }
 
 // Run serves until ctx ends, and then kills the commands that run. It takes the process for its own: it sets
@@ -126,19 +122,19 @@ func (o Options) serve(ctx context.Context, guard *poduse.Guard) error {
 		return err
 	}
 	debug.SetMemoryLimit(softMemoryLimit)
-	if err := s.network.serveNames(ctx); err != nil {
+	if err := s.network.ServeNames(ctx); err != nil {
 		return err
 	}
 	if os.Getpid() == 1 && os.Getuid() == 0 && !o.FullRoot {
-		removeClosedFolders(o.outsideDataVolumes(aptFolders), filesystem.Writable)
-		configureApt(aptSettingsFile(), aptSettingsOfImage)
+		environment.RemoveClosedFolders(o.outsideDataVolumes(environment.AptFolders), filesystem.Writable)
+		environment.ConfigureApt(environment.AptSettingsFile(), environment.AptSettingsOfImage)
 	}
 	if s.snapshots != nil { // What has been prepared so far counts as part of the image.
 		go func() { debug.SetMemoryLimit(softMemoryLimit + s.snapshots.List()) }()
 	}
 	web := &http.Server{Handler: s.handler(ctx), ReadHeaderTimeout: 10 * time.Second}
 	if o.FullRoot {
-		local, err := callers.FindLocal(os.Getenv(nodeAddressesVariable))
+		local, err := callers.FindLocal(os.Getenv(environment.NodeAddressesVariable))
 		if err != nil {
 			return fmt.Errorf("finding the addresses from which the sandbox's own processes could call: %w", err)
 		}
@@ -154,7 +150,7 @@ func (o Options) serve(ctx context.Context, guard *poduse.Guard) error {
 	if err := o.awaitPolicy(ctx); err != nil || ctx.Err() != nil {
 		return err
 	}
-	close(s.network.connected)
+	close(s.network.Connected)
 	if s.snapshots == nil { // with snapshots, they are installed after the image's files have been listed
 		s.network.InstallCertificates()
 	}
@@ -181,7 +177,7 @@ func (o Options) serve(ctx context.Context, guard *poduse.Guard) error {
 		go disk.Run(ctx)
 	}
 	if os.Getpid() == 1 && o.Evaluations {
-		go starvation.Watch(ctx, os.DirFS("/"), max(o.Services, 1), recordStarvation)
+		go starvation.Watch(ctx, os.DirFS("/"), max(o.Services, 1), environment.RecordStarvation)
 	}
 	go s.metrics.Run(ctx)
 	log.Printf("serving http://%s/mcp in %s", listener.Addr(), s.files.Workdir)
@@ -236,20 +232,19 @@ func (o Options) awaitPolicy(ctx context.Context) error {
 
 func newServer(o Options) (*server, error) {
 	s := &server{
-		variables:      loadVariables(onlyInSandbox(variablesFile), o.AwaitVariables),
-		e2bVariables:   loadVariables(onlyInSandbox(e2bVariablesFile), false),
-		defaultTimeout: cmp.Or(o.DefaultTimeout, defaultTimeout),
-		maxOutput:      min(max(o.MaxOutput, 0), maxContent),
+		variables:      environment.LoadVariables(environment.OnlyInSandbox(environment.VariablesFile), o.AwaitVariables),
+		e2bVariables:   environment.LoadVariables(environment.OnlyInSandbox(environment.E2bVariablesFile), false),
+		defaultTimeout: cmp.Or(o.DefaultTimeout, mcptools.DefaultTimeout),
+		maxOutput:      min(max(o.MaxOutput, 0), mcptools.MaxContent),
 		maxSaved:       o.MaxSaved,
 		gitBaseline:    o.GitBaseline,
-		heartbeat:      heartbeatInterval,
+		heartbeat:      mcptools.HeartbeatInterval,
 		memory:         memory.NewWatch(os.DirFS("/")),
-		network:        o.newNetwork(),
-		calls:          make(chan struct{}, maxCalls),
-		largeMessage:   make(chan struct{}, 1),
+		network:        o.environment().NewNetwork(),
+		limits:         mcptools.NewLimits(),
 	}
 	s.notices = notices{s.network, diskguard.New(o.GuardedDisks)}
-	runner, image, err := o.defaultRunner(s.variables, s.e2bVariables)
+	runner, image, err := o.environment().DefaultRunner(s.variables, s.e2bVariables)
 	if err != nil {
 		return nil, err
 	}
@@ -265,7 +260,7 @@ func newServer(o Options) (*server, error) {
 	s.processes = &process.Table{Runner: runner}
 	s.useRunner(runner)
 	s.template = &template.Current{
-		Base: runner, Processes: s.processes, File: onlyInSandbox(templateFile), OnAdopt: s.switchRunner,
+		Base: runner, Processes: s.processes, File: environment.OnlyInSandbox(templateFile), OnAdopt: s.switchRunner,
 	}
 	building, stopBuild := context.WithCancel(context.Background())
 	s.stopBuild = stopBuild
@@ -277,7 +272,7 @@ func newServer(o Options) (*server, error) {
 		return nil, err
 	}
 	own := cgroup.Open(os.DirFS("/"))
-	cores := func() float64 { return usableCores(own, runner.Env) }
+	cores := func() float64 { return environment.UsableCores(own, runner.Env) }
 	s.metrics = metrics.NewRecorder(own, cores, &metrics.Disk{Path: o.Disk, Limit: o.DiskLimit})
 	return s, nil
 }
@@ -298,45 +293,6 @@ func (s *server) switchRunner(runner *process.Runner) {
 	s.renewGated()
 }
 
-// defaultRunner prepares the container for commands, and returns the Runner of the default user. The Image is
-// nil without full root.
-func (o Options) defaultRunner(ofClaim, ofE2B *variables) (*process.Runner, *build.Image, error) {
-	if o.FullRoot {
-		settings, err := o.prepareFullRoot()
-		if err != nil {
-			return nil, nil, err
-		}
-		return settings.newRunner(ofClaim, ofE2B), settings.image(o.UID), nil
-	}
-	if o.User != "" || o.UID != nil || o.Sudo {
-		return nil, nil, errors.New("--user, --uid and --sudo need --full-root: add it, or leave them out")
-	}
-	workdir, err := makeWorkdir(o.Workdir)
-	if err != nil {
-		return nil, nil, err
-	}
-	return newRunner(workdir, ofClaim, ofE2B), nil, nil
-}
-
-func makeWorkdir(path string) (string, error) {
-	workdir, err := filepath.Abs(path)
-	if err == nil {
-		err = os.MkdirAll(workdir, 0o755)
-	}
-	if err != nil {
-		return "", fmt.Errorf("making the working folder: %w: give --workdir a folder on a writable volume", err)
-	}
-	return workdir, nil
-}
-
-// onlyInSandbox returns no file outside a sandbox, where it would be shared with other servers.
-func onlyInSandbox(file string) string {
-	if os.Getpid() != 1 {
-		return ""
-	}
-	return file
-}
-
 func (s *server) handler(serving context.Context) http.Handler {
 	s.renewGated = func() { s.gated = s.fronts(serving) }
 	s.renewGated()
@@ -355,20 +311,51 @@ func (s *server) handler(serving context.Context) http.Handler {
 	}
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
 	mux.Handle("PUT /variables", s.variables)
-	return refuseWebPages(noteE2B(s.e2bVariables, mux))
+	return refuseWebPages(environment.NoteE2B(s.e2bVariables, mux))
 }
 
 // fronts serves MCP and the routes of package front.
 func (s *server) fronts(serving context.Context) http.Handler {
-	tools := s.tools(serving)
-	// The SDK's check of the Host header would refuse a proxy that dials localhost. refuseWebPages takes its place.
-	options := &mcp.StreamableHTTPOptions{Stateless: true, DisableLocalhostProtection: true}
+	tools := &mcptools.Server{
+		Runner: s.runner, Processes: s.processes, Interpreter: s.interpreter, Memory: s.memory, Template: s.template,
+		Snapshots: s.snapshots, Saved: s.saved, Limits: s.limits, Notices: s.notices.AddTo, Heartbeat: s.heartbeat,
+		DefaultTimeout: s.defaultTimeout, MaxOutput: s.maxOutput, GitBaseline: s.gitBaseline,
+	}
 	mux := http.NewServeMux()
-	mux.Handle("/mcp", s.admit(mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return tools }, options)))
+	mux.Handle("/mcp", tools.Handler(serving))
 	front.New(front.Config{
 		Runner: s.runner, Processes: s.processes, Interpreter: s.interpreter, Memory: s.memory,
 		Metrics: s.metrics, DefaultTimeout: s.defaultTimeout, Serving: serving,
 		Template: s.template, Notices: s.notices, SudoUser: s.sudoUser, E2BWorkdir: s.e2bWorkdir,
 	}).Register(mux)
 	return mux
+}
+
+// refuseWebPages is needed because any page can reach a forwarded port, by DNS rebinding even as its own origin. Browsers send Origin with
+// every POST. A GET of the page's own origin has none, so that is recognised by a browser's other headers.
+func refuseWebPages(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fromPage := r.Header.Get("Referer") != "" || r.Header.Get("Sec-Fetch-Site") != "" || strings.HasPrefix(r.UserAgent(), "Mozilla/")
+		if r.Header.Get("Origin") != "" || fromPage && r.Method == http.MethodGet && r.URL.Path != "/healthz" {
+			http.Error(w, "web pages may not call these tools: send the request without an Origin header", http.StatusForbidden)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// withRoster adds the route at which a member of a group gets its peers. The guard alone protects it, because an API
+// server with hostNetwork may call from the pod's own node.
+func (o Options) withRoster(ctx context.Context, network *environment.Network, next http.Handler) (http.Handler, error) {
+	if !o.Group {
+		return next, nil
+	}
+	member, err := peers.Listen(ctx, &net.UDPAddr{Port: peers.ProbePort}, network.PublishMembers)
+	if err != nil {
+		return nil, err
+	}
+	mux := http.NewServeMux()
+	mux.Handle("PUT "+peers.Path, member)
+	mux.Handle("/", next)
+	return mux, nil
 }

@@ -2,7 +2,6 @@ package toolserver
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"io"
 	"net/http"
@@ -15,7 +14,6 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
-	"testing/synctest"
 	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
@@ -24,6 +22,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/mcptools"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/memory"
 )
 
@@ -104,7 +103,7 @@ func (s *sandbox) refusal(name string, in any) string {
 
 func (s *sandbox) sh(line string) string {
 	s.t.Helper()
-	result := succeed[commandResult](s, "run_command", commandInput{Command: line})
+	result := succeed[mcptools.CommandResult](s, "run_command", mcptools.CommandInput{Command: line})
 	require.Zero(s.t, result.ExitCode, result.Stderr)
 	return result.Stdout
 }
@@ -183,30 +182,12 @@ func TestRequest_TooLarge_Refused(t *testing.T) {
 func TestCalls_TooMany_RefusedUntilOneEnds(t *testing.T) {
 	s := newSandbox(t)
 	var last *http.Response
-	for range maxCalls {
+	for range mcptools.MaxCalls {
 		last = s.open(plainCall("", "echo begun; exec sleep 60"))
 	}
-	assert.Contains(t, s.refusal("list_files", listInput{}), "64 calls are running")
+	assert.Contains(t, s.refusal("list_files", mcptools.ListInput{}), "64 calls are running")
 	require.NoError(t, last.Body.Close())
-	assert.Eventually(t, func() bool { return !s.call("list_files", listInput{}).IsError }, patience, tick)
-}
-
-func TestLargeMessages_TakeTurns(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		turns, began := make(chan struct{}, 1), time.Now()
-		next := func(ctx context.Context) *request { return &request{ctx: ctx, largeMessage: turns} }
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-		first := next(ctx)
-		first.awaitTurn(largeSize)
-		first.awaitTurn(largeSize)
-		next(t.Context()).awaitTurn(largeSize - 1)
-		assert.Zero(t, time.Since(began), "neither its own answer nor a small message waits")
-		next(t.Context()).awaitTurn(largeSize)
-		assert.Equal(t, time.Second, time.Since(began), "a turn ends with its request")
-		next(t.Context()).awaitTurn(largeSize)
-		assert.Equal(t, time.Second+maxTurn, time.Since(began), "a slow request loses its turn")
-	})
+	assert.Eventually(t, func() bool { return !s.call("list_files", mcptools.ListInput{}).IsError }, patience, tick)
 }
 
 func TestRun_CannotStart_SaysWhatToDo(t *testing.T) {
@@ -214,4 +195,13 @@ func TestRun_CannotStart_SaysWhatToDo(t *testing.T) {
 	taken := httptest.NewServer(nil)
 	defer taken.Close()
 	require.ErrorContains(t, Options{Addr: taken.Listener.Addr().String(), Workdir: t.TempDir()}.Run(t.Context()), "choose a free port")
+}
+
+func (s *sandbox) description(name string) string {
+	s.t.Helper()
+	listed, err := s.connect("", nil).ListTools(waittest.Context(s.t), nil)
+	require.NoError(s.t, err)
+	i := slices.IndexFunc(listed.Tools, func(tool *mcp.Tool) bool { return tool.Name == name })
+	require.GreaterOrEqual(s.t, i, 0, name)
+	return listed.Tools[i].Description
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/archive"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/build"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/environment"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/snapshot"
 )
 
@@ -17,7 +18,7 @@ const templateFile = stateFolder + "/.sandbox-template"
 
 // notInSnapshots has the tool server's own files, among them the claim's variables. /dev is usually a mount anyway.
 // The settings of sudo and apt follow from the new sandbox's class and Connections, and not from the snapshot's.
-var notInSnapshots = []string{"/dev", stateFolder, sudoersFile, aptSettingsOfImage}
+var notInSnapshots = []string{"/dev", stateFolder, environment.SudoersFile, environment.AptSettingsOfImage}
 
 // newSnapshots returns nil for a sandbox without snapshots.
 func (o Options) newSnapshots(template snapshot.Template, builder *build.Builder) (*snapshot.Service, error) {
@@ -26,7 +27,7 @@ func (o Options) newSnapshots(template snapshot.Template, builder *build.Builder
 		return nil, errors.New("--await-snapshot and --snapshot-volume need --snapshots: add it, or leave them out")
 	case o.Snapshots == "":
 		return nil, nil
-	case onlyInSandbox(stateFolder) == "":
+	case environment.OnlyInSandbox(stateFolder) == "":
 		return nil, errors.New("--snapshots changes the root file system: run it as the first process of a container")
 	}
 	tree, err := archive.NewTree("/", o.SnapshotVolumes, notInSnapshots)

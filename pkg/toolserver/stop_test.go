@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/mcptools"
 )
 
 // serverScript listens on a free port, and writes it to the file "port". Its memory makes it slow to die, because the
@@ -28,7 +30,7 @@ time.sleep(600)`
 func (s *sandbox) startServer(line string) (pid int, listens func() bool) {
 	s.t.Helper()
 	require.NoError(s.t, os.WriteFile(s.files.Resolve("server.py"), []byte(serverScript), 0o600))
-	pid = succeed[processResult](s, "start_process", startInput{Command: line}).PID
+	pid = succeed[mcptools.ProcessResult](s, "start_process", mcptools.StartInput{Command: line}).PID
 	job, err := s.processes.Find(pid)
 	require.NoError(s.t, err)
 	s.t.Cleanup(func() { job.Stop(0) })
@@ -42,9 +44,9 @@ func (s *sandbox) startServer(line string) (pid int, listens func() bool) {
 }
 
 // awaitExit returns the result of a background process that ends by itself.
-func (s *sandbox) awaitExit(pid int) processResult {
+func (s *sandbox) awaitExit(pid int) mcptools.ProcessResult {
 	s.t.Helper()
-	result := succeed[processResult](s, "check_process", checkInput{PID: pid, WaitSeconds: maxWaitSeconds})
+	result := succeed[mcptools.ProcessResult](s, "check_process", mcptools.CheckInput{PID: pid, WaitSeconds: mcptools.MaxWaitSeconds})
 	require.False(s.t, result.Running)
 	return result
 }
@@ -69,15 +71,15 @@ func TestStopProcess_ItsShellHasEnded_ThePortIsFreeAtOnce(t *testing.T) {
 			t.Parallel()
 			s := newSandbox(t)
 			pid, listens := s.startServer(line)
-			assert.Equal(t, processResult{PID: pid, ExitCode: new(0), DescendantsRunning: true}, s.awaitExit(pid))
-			assert.Equal(t, []listedProcess{{PID: pid, Command: "/bin/sh -c " + line, DescendantsRunning: true}},
-				succeed[processResult](s, "check_process", checkInput{}).Processes)
+			assert.Equal(t, mcptools.ProcessResult{PID: pid, ExitCode: new(0), DescendantsRunning: true}, s.awaitExit(pid))
+			assert.Equal(t, []mcptools.ListedProcess{{PID: pid, Command: "/bin/sh -c " + line, DescendantsRunning: true}},
+				succeed[mcptools.ProcessResult](s, "check_process", mcptools.CheckInput{}).Processes)
 			require.True(t, listens())
 
-			stopped := succeed[processResult](s, "stop_process", stopInput{PID: pid})
+			stopped := succeed[mcptools.ProcessResult](s, "stop_process", mcptools.StopInput{PID: pid})
 			assert.False(t, listens())
-			assert.Equal(t, processResult{PID: pid, ExitCode: new(0)}, stopped)
-			assert.Empty(t, succeed[processResult](s, "check_process", checkInput{}).Processes)
+			assert.Equal(t, mcptools.ProcessResult{PID: pid, ExitCode: new(0)}, stopped)
+			assert.Empty(t, succeed[mcptools.ProcessResult](s, "check_process", mcptools.CheckInput{}).Processes)
 		})
 	}
 }

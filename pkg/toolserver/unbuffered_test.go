@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/mcptools"
 )
 
 func TestPython_PrintsAndThenWaits_TheLineArrives(t *testing.T) {
@@ -17,10 +17,10 @@ func TestPython_PrintsAndThenWaits_TheLineArrives(t *testing.T) {
 	t.Cleanup(s.stop)
 	const line = `python3 -c 'import time; print("ready"); time.sleep(600)'`
 
-	job := succeed[processResult](s, "start_process", startInput{Command: line})
+	job := succeed[mcptools.ProcessResult](s, "start_process", mcptools.StartInput{Command: line})
 	output := job.Output
 	assert.Eventually(t, func() bool {
-		output += succeed[processResult](s, "check_process", checkInput{PID: job.PID}).Output
+		output += succeed[mcptools.ProcessResult](s, "check_process", mcptools.CheckInput{PID: job.PID}).Output
 		return output == "ready\n"
 	}, patience, tick)
 
@@ -28,10 +28,8 @@ func TestPython_PrintsAndThenWaits_TheLineArrives(t *testing.T) {
 
 	// This is the signal of a timeout, without the race between the timeout and the start of Python.
 	const killed = `python3 -c 'import os; print("so far"); os.kill(os.getpid(), 9)'`
-	assert.Equal(t, "so far\n", succeed[commandResult](s, "run_command", commandInput{Command: killed}).Stdout)
+	assert.Equal(t, "so far\n", succeed[mcptools.CommandResult](s, "run_command", mcptools.CommandInput{Command: killed}).Stdout)
 
-	buffered := commandInput{Command: killed, Env: []string{"PYTHONUNBUFFERED="}}
-	assert.Empty(t, succeed[commandResult](s, "run_command", buffered).Stdout, "the caller's empty value wins")
-	image := process.Environment{"PYTHONUNBUFFERED="}
-	assert.Empty(t, account{}.complete(image).Get("PYTHONUNBUFFERED"), "so does that of the image or the class")
+	buffered := mcptools.CommandInput{Command: killed, Env: []string{"PYTHONUNBUFFERED="}}
+	assert.Empty(t, succeed[mcptools.CommandResult](s, "run_command", buffered).Stdout, "the caller's empty value wins")
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/environment"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/users"
@@ -35,7 +36,7 @@ func (u User) AddTo(etc, folder string) error {
 	if _, err := os.Stat("/bin/bash"); err == nil {
 		shell = "/bin/bash"
 	}
-	home := cmp.Or(u.Home, homeFolder(), "/")
+	home := cmp.Or(u.Home, environment.HomeFolder(), "/")
 	if strings.ContainsAny(home, ":\n") { // the format has no escapes
 		home = "/"
 	}

@@ -1,13 +1,15 @@
 package hostobjects_test
 
 import (
-	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/internal/fixture"
+	"testing"
+
 	"github.com/stretchr/testify/assert"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
-	"testing"
+
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/internal/fixture"
 )
 
 func TestNodeOf_UserNamespaces(t *testing.T) {
@@ -61,11 +63,11 @@ func TestMayHaveUserNamespace(t *testing.T) {
 
 func TestAllHaveUserNamespaces(t *testing.T) {
 	agents := map[string]string{"pool": "agents"}
-	node := func(pool string, can bool) Node {
+	node := func(pool string, can bool) hostobjects.Node {
 		return hostobjects.Node{Labels: map[string]string{"pool": pool, "kubernetes.io/os": "linux"}, UserNamespaces: can}
 	}
 	for name, tt := range map[string]struct {
-		nodes    []Node
+		nodes    []hostobjects.Node
 		selector map[string]string
 		want     bool
 	}{

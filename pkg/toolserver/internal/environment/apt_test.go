@@ -1,4 +1,4 @@
-package toolserver
+package environment
 
 import (
 	"os"
@@ -14,7 +14,7 @@ import (
 func TestAptFolders_AreRemovedOnlyIfClosedAndEmpty(t *testing.T) {
 	open, closed, used := t.TempDir(), t.TempDir(), t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(used, "file"), nil, 0o600))
-	removeClosedFolders([]string{open, closed, used, filepath.Join(open, "missing")}, func(folder string) bool { return folder == open })
+	RemoveClosedFolders([]string{open, closed, used, filepath.Join(open, "missing")}, func(folder string) bool { return folder == open })
 	assert.DirExists(t, open)
 	assert.NoDirExists(t, closed)
 	assert.FileExists(t, filepath.Join(used, "file"))
@@ -23,8 +23,8 @@ func TestAptFolders_AreRemovedOnlyIfClosedAndEmpty(t *testing.T) {
 func TestAptSettings_GoIntoTheImage_OnlyIfPrepareHasWrittenNone(t *testing.T) {
 	folder := t.TempDir()
 	ofImage := filepath.Join(folder, "00-sandbox-tools")
-	configureApt(folder, ofImage)
+	ConfigureApt(folder, ofImage)
 	assert.NoFileExists(t, ofImage)
-	configureApt(filepath.Join(folder, "missing"), ofImage)
-	assert.Equal(t, aptSettings, string(filesystem.ReadSettings(ofImage)))
+	ConfigureApt(filepath.Join(folder, "missing"), ofImage)
+	assert.Equal(t, AptSettings, string(filesystem.ReadSettings(ofImage)))
 }

@@ -1,4 +1,4 @@
-package toolserver
+package environment
 
 import (
 	"fmt"
@@ -11,8 +11,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 )
 
-// sudoersFile is in the folder that every distribution's sudo reads, also if it is installed later.
-const sudoersFile = "/etc/sudoers.d/sandbox-tools"
+// SudoersFile is in the folder that every distribution's sudo reads, also if it is installed later.
+const SudoersFile = "/etc/sudoers.d/sandbox-tools"
 
 var (
 	plainVariable = regexp.MustCompile(`^\w+$`)

@@ -1,10 +1,9 @@
-package toolserver
+package mcptools
 
 import (
 	"context"
 	"io"
 	"net/http"
-	"strings"
 	"sync"
 	"time"
 
@@ -42,30 +41,17 @@ func (r *request) awaitTurn(size int) {
 	})
 }
 
-// refuseWebPages is needed because any page can reach a forwarded port, by DNS rebinding even as its own origin. Browsers send Origin with
-// every POST. A GET of the page's own origin has none, so that is recognised by a browser's other headers.
-func refuseWebPages(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		fromPage := r.Header.Get("Referer") != "" || r.Header.Get("Sec-Fetch-Site") != "" || strings.HasPrefix(r.UserAgent(), "Mozilla/")
-		if r.Header.Get("Origin") != "" || fromPage && r.Method == http.MethodGet && r.URL.Path != "/healthz" {
-			http.Error(w, "web pages may not call these tools: send the request without an Origin header", http.StatusForbidden)
-			return
-		}
-		next.ServeHTTP(w, r)
-	})
-}
-
 // admit prepares a request for the SDK.
-func (s *server) admit(next http.Handler) http.Handler {
+func (s *Server) admit(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, mcp.DefaultMaxRequestBodyBytes))
 		if err != nil {
 			http.Error(w, err.Error()+": send at most 4 MiB, and write a larger file in pieces with append", http.StatusRequestEntityTooLarge)
 			return
 		}
-		r, done := s.requests.Begin(w, r, body)
+		r, done := s.Limits.requests.Begin(w, r, body)
 		defer done()
-		inFlight := &request{ctx: r.Context(), largeMessage: s.largeMessage}
+		inFlight := &request{ctx: r.Context(), largeMessage: s.Limits.largeMessage}
 		inFlight.awaitTurn(len(body))
 		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), requestContextKey{}, inFlight)))
 	})

@@ -1,4 +1,4 @@
-package toolserver
+package environment
 
 import (
 	"cmp"
@@ -51,14 +51,14 @@ func limitWorkers(env *process.Environment, limit float64, nodeCPUs int) {
 	}
 }
 
-// usableCores returns how many cores the sandbox can keep busy.
-func usableCores(own cgroup.Cgroup, env process.Environment) float64 {
+// UsableCores returns how many cores the sandbox can keep busy.
+func UsableCores(own cgroup.Cgroup, env process.Environment) float64 {
 	node := float64(runtime.NumCPU())
 	return min(cmp.Or(cpuLimit(own, env), node), node)
 }
 
-// recordStarvation writes the seconds for the evaluation providers, which read them in _evaluations/cpus.py.
-func recordStarvation(waited, used time.Duration) {
+// RecordStarvation writes the seconds for the evaluation providers, which read them in _evaluations/cpus.py.
+func RecordStarvation(waited, used time.Duration) {
 	text := fmt.Sprintf("%.1f %.1f\n", waited.Seconds(), used.Seconds())
 	_ = filesystem.Replace("/dev/shm/.sandbox-starved", strings.NewReader(text), 0o644) // the folder may be full
 }

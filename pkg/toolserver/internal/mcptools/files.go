@@ -1,4 +1,4 @@
-package toolserver
+package mcptools
 
 import (
 	"cmp"
@@ -19,14 +19,14 @@ const (
 	encodingBase64 = "base64"
 )
 
-type readInput struct {
+type ReadInput struct {
 	Path           string `json:"path" jsonschema:"absolute, or relative to the working folder"`
 	Offset         int64  `json:"offset,omitempty" jsonschema:"how many bytes to skip"`
 	Length         int    `json:"length,omitempty" jsonschema:"how many bytes to read; by default as many as a result holds"`
 	MaxOutputBytes int    `json:"max_output_bytes,omitempty" jsonschema:"how much content the result may hold; at most 1048576"`
 }
 
-type readResult struct {
+type ReadResult struct {
 	Content    string `json:"content"`
 	Encoding   string `json:"encoding" jsonschema:"utf8, or base64 if the bytes that were read are not text"`
 	Size       int64  `json:"size" jsonschema:"of the whole file, in bytes"`
@@ -34,27 +34,27 @@ type readResult struct {
 	NextOffset int64  `json:"next_offset,omitempty" jsonschema:"the offset at which to continue, unless eof is true"`
 }
 
-func (s *server) readFile(_ context.Context, c call, in readInput) (readResult, error) {
-	if in.Offset < 0 || in.Length < 0 || in.Length > maxContent {
-		return readResult{}, fmt.Errorf("offset must not be negative, and length must be between 0 and %d: read a larger file in pieces", maxContent)
+func (s *Server) readFile(_ context.Context, c call, in ReadInput) (ReadResult, error) {
+	if in.Offset < 0 || in.Length < 0 || in.Length > MaxContent {
+		return ReadResult{}, fmt.Errorf("offset must not be negative, and length must be between 0 and %d: read a larger file in pieces", MaxContent)
 	}
 	limit, err := s.outputLimit(c, in.MaxOutputBytes)
 	if err != nil {
-		return readResult{}, err
+		return ReadResult{}, err
 	}
 	file, err := c.runner.Files.Open(in.Path)
 	if err != nil {
-		return readResult{}, err
+		return ReadResult{}, err
 	}
 	defer file.Close()
-	length := min(cmp.Or(in.Length, maxContent), cmp.Or(limit, maxContent))
+	length := min(cmp.Or(in.Length, MaxContent), cmp.Or(limit, MaxContent))
 	c.awaitTurn(min(length, int(file.Size)))
 	// One more byte tells whether the file goes on. Its size does not: in /proc that is 0.
 	data, err := io.ReadAll(io.NewSectionReader(file, in.Offset, int64(length)+1))
 	if err != nil {
-		return readResult{}, err
+		return ReadResult{}, err
 	}
-	result := readResult{Size: file.Size}
+	result := ReadResult{Size: file.Size}
 	used := result.setContent(data, length, limit)
 	if result.EOF = used == len(data); !result.EOF {
 		result.NextOffset = in.Offset + int64(used)
@@ -63,7 +63,7 @@ func (s *server) readFile(_ context.Context, c call, in readInput) (readResult, 
 }
 
 // setContent takes up to length bytes of data, within a limit unless that is zero, and returns how many. Text ends with a whole character.
-func (r *readResult) setContent(data []byte, length, limit int) int {
+func (r *ReadResult) setContent(data []byte, length, limit int) int {
 	piece := data[:min(length, len(data))]
 	text := string(piece)
 	if whole := clip.WholeCharacters(text); len(piece) < len(data) && whole > 0 {
@@ -80,22 +80,22 @@ func (r *readResult) setContent(data []byte, length, limit int) int {
 	return len(piece)
 }
 
-type removeInput struct {
+type RemoveInput struct {
 	Path      string `json:"path" jsonschema:"absolute, or relative to the working folder; of a symbolic link, only the link is removed"`
 	Recursive bool   `json:"recursive,omitempty" jsonschema:"remove a folder and everything in it"`
 }
 
-func (s *server) removeFile(_ context.Context, c call, in removeInput) (struct{}, error) {
+func (s *Server) removeFile(_ context.Context, c call, in RemoveInput) (struct{}, error) {
 	return struct{}{}, c.runner.Files.Remove(in.Path, filesystem.RemoveOptions{Recursive: in.Recursive})
 }
 
-type listInput struct {
+type ListInput struct {
 	Path           string `json:"path,omitempty" jsonschema:"absolute, or relative to the working folder, which is the default"`
 	Depth          int    `json:"depth,omitempty" jsonschema:"how many levels to list; by default 1, at most 8"`
 	MaxOutputBytes int    `json:"max_output_bytes,omitempty" jsonschema:"how large the list may be; at most 1048576"`
 }
 
-func (s *server) listFiles(_ context.Context, c call, in listInput) (*listing.Result, error) {
+func (s *Server) listFiles(_ context.Context, c call, in ListInput) (*listing.Result, error) {
 	if err := listing.CheckDepth(in.Depth); err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-package toolserver
+package environment
 
 import (
 	"bytes"
@@ -21,16 +21,16 @@ import (
 )
 
 const (
-	// nodeAddressesVariable has the addresses of the pod's node, with commas. Package hostobjects sets it.
-	nodeAddressesVariable = "SANDBOX_NODE_ADDRESSES"
-	// fullRootFile has the fullRoot of the running tool server, for Exec.
-	fullRootFile = "/dev/shm/.sandbox-full-root"
+	// NodeAddressesVariable has the addresses of the pod's node, with commas. Package hostobjects sets it.
+	NodeAddressesVariable = "SANDBOX_NODE_ADDRESSES"
+	// FullRootFile has the fullRoot of the running tool server, for Exec.
+	FullRootFile = "/dev/shm/.sandbox-full-root"
 	// nmapVariable makes nmap scan with ordinary sockets. As root it otherwise quits, because it gets no raw socket.
 	nmapVariable = "NMAP_UNPRIVILEGED"
 )
 
-// imageUsers are the users of this container.
-var imageUsers = users.Database{Root: "/"}
+// ImageUsers are the users of this container.
+var ImageUsers = users.Database{Root: "/"}
 
 // fullRoot is what a tool server with full root has decided at its start.
 type fullRoot struct {
@@ -56,7 +56,7 @@ type fullRoot struct {
 }
 
 // prepareFullRoot gives the container what Docker would, and the default user.
-func (o Options) prepareFullRoot() (*fullRoot, error) {
+func (o Config) prepareFullRoot() (*fullRoot, error) {
 	if os.Getuid() != 0 {
 		return nil, fmt.Errorf("--full-root needs the uid 0, and this process has %d: run it as root", os.Getuid())
 	}
@@ -64,7 +64,7 @@ func (o Options) prepareFullRoot() (*fullRoot, error) {
 	if err := makeTemporaryFolder("/tmp"); err != nil {
 		return nil, err
 	}
-	user, removeUser, err := imageUsers.EnsureReversibly(o.User, o.UID)
+	user, removeUser, err := ImageUsers.EnsureReversibly(o.User, o.UID)
 	if err != nil {
 		return nil, err
 	}
@@ -78,16 +78,16 @@ func (o Options) prepareFullRoot() (*fullRoot, error) {
 	}
 	env := process.Environment(os.Environ())
 	if o.Evaluations && tarshim.HasFewIDs() {
-		settings.TarIgnoresOwners = !tarshim.Install(cmp.Or(env.Get("PATH"), defaultPath), toolsPath+"/sandbox-tools")
+		settings.TarIgnoresOwners = !tarshim.Install(cmp.Or(env.Get("PATH"), defaultPath), ToolsPath+"/sandbox-tools")
 	}
 	configureWget(&env)
-	prepared := aptSettingsFile()
+	prepared := AptSettingsFile()
 	var kept []string
 	if o.hasTransparentProxy() {
 		settings.SystemBundle = systemtrust.Find("/").Bundle()
 		kept = connectionVariables(env, filepath.Dir(prepared))
 	} else if usesConnections(env, prepared) {
-		writeAptSettings(aptSettingsOfImage, aptSettingsWithFullRoot(string(filesystem.ReadSettings(prepared)), env))
+		writeAptSettings(AptSettingsOfImage, aptSettingsWithFullRoot(string(filesystem.ReadSettings(prepared)), env))
 		kept = connectionVariables(env, filepath.Dir(prepared))
 	}
 	if settings.TransparentNetwork {
@@ -98,11 +98,11 @@ func (o Options) prepareFullRoot() (*fullRoot, error) {
 		if removeUser != nil {           // a template may have given that number to another user
 			who = strconv.Quote(user.Name)
 		}
-		if err := grantSudo(sudoersFile, who, kept); err != nil {
+		if err := grantSudo(SudoersFile, who, kept); err != nil {
 			return nil, fmt.Errorf("letting %s run sudo: %w", user.Name, err)
 		}
 	}
-	settings.store(onlyInSandbox(fullRootFile))
+	settings.store(OnlyInSandbox(FullRootFile))
 	return settings, os.Chdir("/") // /proc/1/cwd must not be a way into a folder whose parent is private
 }
 
@@ -130,7 +130,7 @@ func makeTemporaryFolder(path string) error {
 // chosenHome returns HOME, unless that is only what a container runtime sets for root.
 func chosenHome() string {
 	home := os.Getenv("HOME")
-	if root, err := imageUsers.Lookup("0"); home == "/" || err == nil && home == root.Home {
+	if root, err := ImageUsers.Lookup("0"); home == "/" || err == nil && home == root.Home {
 		return ""
 	}
 	return home
@@ -179,8 +179,8 @@ func (f *fullRoot) store(file string) {
 	}
 }
 
-// loadFullRoot returns nil in a sandbox without full root.
-func loadFullRoot(file string) *fullRoot {
+// LoadFullRoot returns nil in a sandbox without full root.
+func LoadFullRoot(file string) *fullRoot {
 	var settings fullRoot
 	if json.Unmarshal(filesystem.ReadOwn(file), &settings) != nil || settings.User == nil {
 		return nil

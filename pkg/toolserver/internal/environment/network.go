@@ -1,4 +1,4 @@
-package toolserver
+package environment
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/trust"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/nameserver"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/peers"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/systemtrust"
@@ -22,18 +23,18 @@ const (
 	imageWgetrc, wgetVariable = "/etc/wgetrc", "SYSTEM_WGETRC"
 )
 
-// network is what the tool server does for a transparent network. Without one, it only removes the certificates that a
+// Network is what the tool server does for a transparent network. Without one, it only removes the certificates that a
 // snapshot has brought from such a sandbox.
-type network struct {
+type Network struct {
 	// names is nil without a transparent network.
 	names                             *nameserver.Server
 	fullRoot, hasProxy, hasSearchList bool
-	// connected is closed once the pod has its proxy's certificates.
-	connected chan struct{}
+	// Connected is closed once the pod has its proxy's certificates.
+	Connected chan struct{}
 }
 
-func (o Options) newNetwork() *network {
-	n := &network{fullRoot: o.FullRoot, hasProxy: o.hasTransparentProxy(), connected: make(chan struct{})}
+func (o Config) NewNetwork() *Network {
+	n := &Network{fullRoot: o.FullRoot, hasProxy: o.hasTransparentProxy(), Connected: make(chan struct{})}
 	if o.NameServer != nil {
 		n.names = nameserver.New(*o.NameServer)
 		n.hasSearchList = len(o.NameServer.Forward) > 0
@@ -41,12 +42,12 @@ func (o Options) newNetwork() *network {
 	return n
 }
 
-func (o Options) hasTransparentProxy() bool {
+func (o Config) hasTransparentProxy() bool {
 	return o.NameServer != nil && o.NameServer.Proxy.IsValid()
 }
 
-// serveNames must be called before any command runs, which could take the address.
-func (n *network) serveNames(ctx context.Context) error {
+// ServeNames must be called before any command runs, which could take the address.
+func (n *Network) ServeNames(ctx context.Context) error {
 	if n.names == nil {
 		return nil
 	}
@@ -58,7 +59,7 @@ func (n *network) serveNames(ctx context.Context) error {
 }
 
 // AddRefusals adds the hosts that the name server has refused to a notice, which may be empty.
-func (n *network) AddRefusals(notice string) string {
+func (n *Network) AddRefusals(notice string) string {
 	if n.names == nil {
 		return notice
 	}
@@ -66,13 +67,13 @@ func (n *network) AddRefusals(notice string) string {
 }
 
 // InstallCertificates waits for the proxy's certificates, and makes the image's programs trust them.
-func (n *network) InstallCertificates() {
-	<-n.connected
+func (n *Network) InstallCertificates() {
+	<-n.Connected
 	if !n.hasProxy {
 		n.RemoveCertificates()
 		return
 	}
-	root := onlyInSandbox("/")
+	root := OnlyInSandbox("/")
 	if root == "" {
 		return
 	}
@@ -89,8 +90,8 @@ func (n *network) InstallCertificates() {
 }
 
 // RemoveCertificates undoes InstallCertificates, also that of a snapshot's sandbox.
-func (n *network) RemoveCertificates() {
-	root := onlyInSandbox("/")
+func (n *Network) RemoveCertificates() {
+	root := OnlyInSandbox("/")
 	if root == "" || !n.fullRoot {
 		return
 	}
@@ -99,7 +100,7 @@ func (n *network) RemoveCertificates() {
 	}
 }
 
-func besideProgram(name string) string { return filepath.Join(filepath.Dir(aptSettingsFile()), name) }
+func besideProgram(name string) string { return filepath.Join(filepath.Dir(AptSettingsFile()), name) }
 
 // configureWget is needed because wget reads no variable that names certificates.
 func configureWget(env *process.Environment) {
@@ -137,6 +138,20 @@ func keepWgetSettings(env process.Environment, file string) process.Environment 
 		if !debianWgetSetting.Match(setting) {
 			return process.Environment{wgetVariable + "=" + file}
 		}
+	}
+	return nil
+}
+
+// PublishMembers leaves /etc/hosts to the task if the name server is enough, as in Docker. With the cluster's search
+// list it is not, because a resolver would find a Service before a member of the same name.
+func (n *Network) PublishMembers(roster peers.Roster) error {
+	if n.names != nil {
+		if err := n.names.SetMembers(roster); err != nil {
+			return err
+		}
+	}
+	if n.names == nil || n.hasSearchList {
+		return peers.WriteHosts("/etc/hosts", roster)
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-package toolserver
+package mcptools
 
 import (
 	"cmp"
@@ -17,11 +17,11 @@ import (
 )
 
 const (
-	defaultTimeout    = time.Minute
+	DefaultTimeout    = time.Minute
 	maxTimeoutSeconds = 3600
 )
 
-type commandInput struct {
+type CommandInput struct {
 	Command        string   `json:"command,omitempty" jsonschema:"a command line for the shell; give this or args"`
 	Args           []string `json:"args,omitempty" jsonschema:"a program and its arguments, run without a shell"`
 	Cwd            string   `json:"cwd,omitempty" jsonschema:"the folder to run in; by default the working folder"`
@@ -33,7 +33,7 @@ type commandInput struct {
 
 // Rewrite accepts command as a list, and env as an object. The schema has env as a list, because OpenAI's strict mode cannot describe an
 // object with any keys.
-func (commandInput) Rewrite(arguments mcpserver.Arguments) error {
+func (CommandInput) Rewrite(arguments mcpserver.Arguments) error {
 	if list, ok := arguments["command"].([]any); ok && arguments["args"] == nil {
 		arguments["args"] = list
 		delete(arguments, "command")
@@ -61,7 +61,7 @@ func rewriteEnv(arguments mcpserver.Arguments) error {
 	return nil
 }
 
-type commandResult struct {
+type CommandResult struct {
 	ExitCode    int    `json:"exit_code" jsonschema:"128 plus the signal's number if a signal ended the command"`
 	Stdout      string `json:"stdout"`
 	Stderr      string `json:"stderr"`
@@ -76,29 +76,29 @@ type commandResult struct {
 }
 
 // describeRunCommand tells a model what it would otherwise have to find out by failing. Many clients drop a server's instructions.
-func (s *server) describeRunCommand() string {
+func (s *Server) describeRunCommand() string {
 	text := fmt.Sprintf("Run a command and wait for it. A command line runs in a new %s each time, in the working folder %s",
-		s.runner.Shell, s.files.Workdir)
-	defer s.files.User.Assume()()
-	if !filesystem.Writable(s.files.Workdir) {
-		text += fmt.Sprintf(" (read-only; you can write in %s)", s.runner.Env.Get("HOME"))
+		s.Runner.Shell, s.Runner.Files.Workdir)
+	defer s.Runner.Files.User.Assume()()
+	if !filesystem.Writable(s.Runner.Files.Workdir) {
+		text += fmt.Sprintf(" (read-only; you can write in %s)", s.Runner.Env.Get("HOME"))
 	}
-	user := s.runner.Env.Get("USER")
-	if s.files.User != nil {
-		user = s.files.User.Name
+	user := s.Runner.Env.Get("USER")
+	if s.Runner.Files.User != nil {
+		user = s.Runner.Files.User.Name
 	}
 	text += fmt.Sprintf(", as the user %s. It is killed after %g seconds unless you give timeout_seconds.",
-		user, s.defaultTimeout.Seconds())
-	if s.maxOutput > 0 {
-		text += fmt.Sprintf(" If the output exceeds %d bytes, you get its beginning and end, and a file to search.", s.maxOutput)
+		user, s.DefaultTimeout.Seconds())
+	if s.MaxOutput > 0 {
+		text += fmt.Sprintf(" If the output exceeds %d bytes, you get its beginning and end, and a file to search.", s.MaxOutput)
 	}
-	if s.gitBaseline != "" {
-		text += " " + s.gitBaseline + " is a copy of a project. " + gitbaseline.Notice
+	if s.GitBaseline != "" {
+		text += " " + s.GitBaseline + " is a copy of a project. " + gitbaseline.Notice
 	}
 	return text + " For a server or a long job, use start_process."
 }
 
-func (s *server) runCommand(ctx context.Context, c call, in commandInput) (*commandResult, error) {
+func (s *Server) runCommand(ctx context.Context, c call, in CommandInput) (*CommandResult, error) {
 	if in.TimeoutSeconds < 0 || in.TimeoutSeconds > maxTimeoutSeconds {
 		return nil, fmt.Errorf("timeout_seconds must be between 0 and %d: start longer work in the background, as start_process does", maxTimeoutSeconds)
 	}
@@ -110,7 +110,7 @@ func (s *server) runCommand(ctx context.Context, c call, in commandInput) (*comm
 	if err != nil {
 		return nil, err
 	}
-	send, stopProgress := startProgress(ctx, c.CallToolRequest, s.heartbeat)
+	send, stopProgress := startProgress(ctx, c.CallToolRequest, s.Heartbeat)
 	defer stopProgress()
 	stdout, stderr := s.newOutput("stdout", limit, send), s.newOutput("stderr", limit, send)
 	defer stdout.close()
@@ -118,13 +118,13 @@ func (s *server) runCommand(ctx context.Context, c call, in commandInput) (*comm
 	outputs := map[process.Stream]*output{process.Stdout: stdout, process.Stderr: stderr}
 	spec := process.Spec{
 		Cmd:     cmd,
-		Timeout: cmp.Or(time.Duration(in.TimeoutSeconds*float64(time.Second)), s.defaultTimeout),
+		Timeout: cmp.Or(time.Duration(in.TimeoutSeconds*float64(time.Second)), s.DefaultTimeout),
 		Output:  func(stream process.Stream, data []byte) { outputs[stream].write(data) },
 	}
 	if in.Stdin != "" {
 		spec.Stdin = strings.NewReader(in.Stdin)
 	}
-	p, err := s.runner.Start(spec)
+	p, err := s.Runner.Start(spec)
 	if err != nil {
 		return nil, fmt.Errorf("starting the command: %w", err)
 	}
@@ -138,10 +138,10 @@ func (s *server) runCommand(ctx context.Context, c call, in commandInput) (*comm
 	}
 	stdout.flush()
 	stderr.flush()
-	c.awaitTurn(min(stdout.written+stderr.written, cmp.Or(limit, maxContent)))
-	result := &commandResult{ExitCode: exit.Code, TimedOut: exit.TimedOut, OutputMayBeMissing: exit.OutputOpen}
+	c.awaitTurn(min(stdout.written+stderr.written, cmp.Or(limit, MaxContent)))
+	result := &CommandResult{ExitCode: exit.Code, TimedOut: exit.TimedOut, OutputMayBeMissing: exit.OutputOpen}
 	result.setOutput(stdout, stderr, limit)
-	result.OutOfMemory, result.Notice = s.memory.Report(exit)
-	result.Notice = s.notices.AddTo(s.template.AddFailure(result.Notice))
+	result.OutOfMemory, result.Notice = s.Memory.Report(exit)
+	result.Notice = s.Notices(s.Template.AddFailure(result.Notice))
 	return result, nil
 }

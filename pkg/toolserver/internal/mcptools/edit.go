@@ -1,4 +1,4 @@
-package toolserver
+package mcptools
 
 import (
 	"bytes"
@@ -8,26 +8,26 @@ import (
 	"slices"
 )
 
-type editInput struct {
+type EditInput struct {
 	Path    string `json:"path" jsonschema:"absolute, or relative to the working folder"`
 	OldText string `json:"old_text" jsonschema:"the exact text to replace, with enough around it to occur only once"`
 	NewText string `json:"new_text" jsonschema:"the text to put in its place"`
 }
 
-type editResult struct {
+type EditResult struct {
 	Line int   `json:"line" jsonschema:"the number of the line in which the replaced text began"`
 	Size int64 `json:"size" jsonschema:"of the whole file, in bytes"`
 }
 
-func (s *server) editFile(_ context.Context, c call, in editInput) (editResult, error) {
-	var result editResult
+func (s *Server) editFile(_ context.Context, c call, in EditInput) (EditResult, error) {
+	var result EditResult
 	err := c.runner.Files.Edit(in.Path, func(content []byte) ([]byte, error) {
 		at, err := findOnce(content, []byte(in.OldText))
 		if err != nil {
 			return nil, err
 		}
 		edited := slices.Concat(content[:at], []byte(in.NewText), content[at+len(in.OldText):])
-		result = editResult{Line: lineOf(content, at), Size: int64(len(edited))}
+		result = EditResult{Line: lineOf(content, at), Size: int64(len(edited))}
 		return edited, nil
 	})
 	return result, err

@@ -14,6 +14,30 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
 )
 
+func TestUser_GetsAnEntry_AndTheImageKeepsItsOwn(t *testing.T) {
+	const root, node = "root:x:0:0::/root:/bin/sh\n", "node:x:1000:1000::/home/node:/bin/sh\n"
+	for name, tt := range map[string]struct {
+		user        User
+		image, want string
+	}{
+		"new":                       {User{ID: 65532}, root + node, root + node + "sandbox:x:65532:rest\n"},
+		"no file":                   {User{ID: 65532, Name: "agent"}, "", "agent:x:65532:rest\n"},
+		"no last line break":        {User{ID: 7}, strings.TrimSpace(root), root + "sandbox:x:7:rest\n"},
+		"the image has the ID":      {User{ID: 1000}, root + node, root + node},
+		"the class names it so too": {User{ID: 1000, Name: "node"}, root + node, root + node},
+		"the class renames it":      {User{ID: 1000, Name: "agent"}, root + node, root + "agent:x:1000:rest\n"},
+		"the class takes the name":  {User{ID: 65532, Name: "node"}, root + node, root + "node:x:65532:rest\n"},
+	} {
+		assert.Equal(t, tt.want, tt.user.withEntry(tt.image, "rest"), name)
+	}
+	etc, folder := t.TempDir(), t.TempDir()
+	require.NoError(t, os.WriteFile(etc+"/gitconfig", []byte("[user]\n"), 0o600))
+	require.NoError(t, User{ID: 7, Home: "/home/a"}.AddTo(etc, folder))
+	assert.Equal(t, "[safe]\n\tdirectory = *\n[user]\n", string(filesystem.ReadSettings(folder+"/gitconfig")))
+	assert.Regexp(t, "^sandbox:x:7:7::/home/a:/bin/(ba)?sh\n$", string(filesystem.ReadSettings(folder+"/passwd")))
+	assert.Equal(t, "sandbox:x:7:\n", string(filesystem.ReadSettings(folder+"/group")))
+}
+
 func TestUserFiles_AreReported_OnlyIfSmallAndWithoutSecrets(t *testing.T) {
 	const root = "root:x:0:0::/root:/bin/sh\n"
 	for name, tt := range map[string]struct {

@@ -1,4 +1,4 @@
-package toolserver
+package mcptools
 
 import (
 	"context"
@@ -8,8 +8,8 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 )
 
-// heartbeatInterval is how often a running command reports progress without output. Clients give up on a call that is silent for a minute.
-const heartbeatInterval = 10 * time.Second
+// HeartbeatInterval is how often a running command reports progress without output. Clients give up on a call that is silent for a minute.
+const HeartbeatInterval = 10 * time.Second
 
 // startProgress returns the function that sends output to a caller who gave a progress token. The progress is the bytes sent so far, plus
 // one for each heartbeat. Nothing is sent once stop has returned.

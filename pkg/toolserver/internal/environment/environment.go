@@ -1,7 +1,10 @@
-package toolserver
+// Package environment prepares a container for commands: their users and variables, and the settings of apt, sudo and
+// the programs that must trust the egress proxy.
+package environment
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"os/user"
@@ -13,6 +16,7 @@ import (
 	"strings"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/podroutes"
+	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/build"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/cgroup"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
@@ -36,8 +40,8 @@ type account struct {
 	aptSettings string
 }
 
-// newRunner returns what builds the commands of a sandbox.
-func newRunner(workdir string, ofClaim, ofE2B *variables) *process.Runner {
+// NewRunner returns what builds the commands of a sandbox.
+func NewRunner(workdir string, ofClaim, ofE2B *Variables) *process.Runner {
 	env := commandEnvironment(workdir)
 	files := &filesystem.Files{Workdir: workdir, Home: env.Get("HOME")}
 	runner := &process.Runner{Files: files, Env: env, Variables: addedVariables(env, ofClaim, ofE2B)}
@@ -48,9 +52,9 @@ func newRunner(workdir string, ofClaim, ofE2B *variables) *process.Runner {
 }
 
 // addedVariables returns the Variables of a process.Runner with this environment.
-func addedVariables(env process.Environment, ofClaim, ofE2B *variables) func() (process.Environment, error) {
+func addedVariables(env process.Environment, ofClaim, ofE2B *Variables) func() (process.Environment, error) {
 	return func() (process.Environment, error) {
-		own, err := ofClaim.get()
+		own, err := ofClaim.Get()
 		return slices.Concat(keepWgetSettings(env, imageWgetrc), ofE2B.missingFrom(env), own), err
 	}
 }
@@ -58,8 +62,8 @@ func addedVariables(env process.Environment, ofClaim, ofE2B *variables) func() (
 // commandEnvironment is the environment of this process, with what common programs need to work in a sandbox.
 func commandEnvironment(workdir string) process.Environment {
 	who := account{
-		name: users.DefaultName, home: cmp.Or(homeFolder(), workdir), root: os.Getuid() == 0,
-		aptSettings: aptSettingsFile(),
+		name: users.DefaultName, home: cmp.Or(HomeFolder(), workdir), root: os.Getuid() == 0,
+		aptSettings: AptSettingsFile(),
 	}
 	if entry, err := user.LookupId(strconv.Itoa(os.Getuid())); err == nil {
 		who.name = entry.Username
@@ -144,13 +148,52 @@ func hasNPMPrefix(env process.Environment) bool {
 	return chosen || slices.ContainsFunc(files, func(file string) bool { return npmPrefixSetting.Match(filesystem.ReadSettings(file)) })
 }
 
-// homeFolder returns HOME if that can be written, else the temporary folder, else nothing. Container runtimes give a user who is not in
+// HomeFolder returns HOME if that can be written, else the temporary folder, else nothing. Container runtimes give a user who is not in
 // /etc/passwd the read-only HOME "/".
-func homeFolder() string {
+func HomeFolder() string {
 	for _, folder := range []string{os.Getenv("HOME"), os.TempDir()} {
 		if os.MkdirAll(folder, 0o755) == nil && filesystem.Writable(folder) {
 			return folder
 		}
 	}
 	return ""
+}
+
+// DefaultRunner prepares the container for commands, and returns the Runner of the default user. The Image is
+// nil without full root.
+func (o Config) DefaultRunner(ofClaim, ofE2B *Variables) (*process.Runner, *build.Image, error) {
+	if o.FullRoot {
+		settings, err := o.prepareFullRoot()
+		if err != nil {
+			return nil, nil, err
+		}
+		return settings.NewRunner(ofClaim, ofE2B), settings.image(o.UID), nil
+	}
+	if o.User != "" || o.UID != nil || o.Sudo {
+		return nil, nil, errors.New("--user, --uid and --sudo need --full-root: add it, or leave them out")
+	}
+	workdir, err := makeWorkdir(o.Workdir)
+	if err != nil {
+		return nil, nil, err
+	}
+	return NewRunner(workdir, ofClaim, ofE2B), nil, nil
+}
+
+func makeWorkdir(path string) (string, error) {
+	workdir, err := filepath.Abs(path)
+	if err == nil {
+		err = os.MkdirAll(workdir, 0o755)
+	}
+	if err != nil {
+		return "", fmt.Errorf("making the working folder: %w: give --workdir a folder on a writable volume", err)
+	}
+	return workdir, nil
+}
+
+// OnlyInSandbox returns no file outside a sandbox, where it would be shared with other servers.
+func OnlyInSandbox(file string) string {
+	if os.Getpid() != 1 {
+		return ""
+	}
+	return file
 }

@@ -1,4 +1,4 @@
-package toolserver
+package environment
 
 import (
 	"net/http"
@@ -8,19 +8,19 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 )
 
-// e2bVariablesFile has the variables by which a program recognises E2B's sandboxes, for Exec and for a restart.
-const e2bVariablesFile = "/dev/shm/.sandbox-e2b-variables"
+// E2bVariablesFile has the variables by which a program recognises E2B's sandboxes, for Exec and for a restart.
+const E2bVariablesFile = "/dev/shm/.sandbox-e2b-variables"
 
-// noteE2B sets the variables that E2B's sandboxes have, before it serves a request of one of E2B's SDKs. The gateway
+// NoteE2B sets the variables that E2B's sandboxes have, before it serves a request of one of E2B's SDKs. The gateway
 // names the sandbox in each of those, so a pooled or a new pod needs no other delivery.
-func noteE2B(e2b *variables, next http.Handler) http.Handler {
+func NoteE2B(e2b *Variables, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id := r.Header.Get("E2b-Sandbox-Id")
 		template := r.Header.Get("E2b-Template-Id")
 		if id != "" && template != "" {
 			named := process.Environment{"E2B_SANDBOX=true", "E2B_SANDBOX_ID=" + id, "E2B_TEMPLATE_ID=" + template}
-			if known, _ := e2b.get(); !slices.Equal(known, named) { // they are not awaited
-				e2b.set(named)
+			if known, _ := e2b.Get(); !slices.Equal(known, named) { // they are not awaited
+				e2b.Set(named)
 			}
 		}
 		next.ServeHTTP(w, r)
@@ -28,8 +28,8 @@ func noteE2B(e2b *variables, next http.Handler) http.Handler {
 }
 
 // missingFrom returns the variables that env does not set.
-func (v *variables) missingFrom(env process.Environment) process.Environment {
-	values, _ := v.get() // it fails only if they are awaited
+func (v *Variables) missingFrom(env process.Environment) process.Environment {
+	values, _ := v.Get() // it fails only if they are awaited
 	return slices.DeleteFunc(slices.Clone(values), func(variable string) bool {
 		name, _, _ := strings.Cut(variable, "=")
 		return slices.ContainsFunc(env, func(set string) bool { return strings.HasPrefix(set, name+"=") })

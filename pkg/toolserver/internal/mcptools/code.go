@@ -1,4 +1,4 @@
-package toolserver
+package mcptools
 
 import (
 	"cmp"
@@ -31,7 +31,7 @@ func describeRunCode(languages []string) string {
 	return text + " There is no Python, so always give language."
 }
 
-type codeInput struct {
+type CodeInput struct {
 	Code           string  `json:"code" jsonschema:"the code"`
 	Language       string  `json:"language,omitempty" jsonschema:"by default python"`
 	TimeoutSeconds float64 `json:"timeout_seconds,omitempty" jsonschema:"seconds until the code is interrupted, which keeps its variables; at most 3600"`
@@ -39,14 +39,14 @@ type codeInput struct {
 }
 
 // Rewrite lets a call that only restarts leave the code out.
-func (*codeInput) Rewrite(arguments mcpserver.Arguments) error {
+func (*CodeInput) Rewrite(arguments mcpserver.Arguments) error {
 	if arguments["restart"] != nil && arguments["code"] == nil {
 		arguments["code"] = ""
 	}
 	return nil
 }
 
-type codeResult struct {
+type CodeResult struct {
 	Stdout    string `json:"stdout"`
 	Stderr    string `json:"stderr"`
 	Result    string `json:"result,omitempty" jsonschema:"what the code displayed, and the value of its last expression"`
@@ -63,9 +63,9 @@ type codeResult struct {
 }
 
 // attachments makes a codeResult an attacher.
-func (r *codeResult) attachments() []mcp.Content { return r.images }
+func (r *CodeResult) attachments() []mcp.Content { return r.images }
 
-func (s *server) runCode(ctx context.Context, c call, in codeInput) (*codeResult, error) {
+func (s *Server) runCode(ctx context.Context, c call, in CodeInput) (*CodeResult, error) {
 	if in.TimeoutSeconds < 0 || in.TimeoutSeconds > maxTimeoutSeconds {
 		return nil, fmt.Errorf("timeout_seconds must be between 0 and %d: use start_process for longer work", maxTimeoutSeconds)
 	}
@@ -73,16 +73,16 @@ func (s *server) runCode(ctx context.Context, c call, in codeInput) (*codeResult
 	if err != nil {
 		return nil, err
 	}
-	limit = cmp.Or(limit, maxContent)
-	send, stopProgress := startProgress(ctx, c.CallToolRequest, s.heartbeat)
+	limit = cmp.Or(limit, MaxContent)
+	send, stopProgress := startProgress(ctx, c.CallToolRequest, s.Heartbeat)
 	defer stopProgress()
 	silent := func(string, string) {}
 	stdout, stderr := &output{stream: "stdout", send: send, limit: limit}, &output{stream: "stderr", send: send, limit: limit}
 	shown, failure := &output{send: silent, limit: limit}, &output{send: silent, limit: limit}
-	result := &codeResult{}
-	timeout := cmp.Or(time.Duration(in.TimeoutSeconds*float64(time.Second)), s.defaultTimeout)
+	result := &CodeResult{}
+	timeout := cmp.Or(time.Duration(in.TimeoutSeconds*float64(time.Second)), s.DefaultTimeout)
 	request := interpreter.Request{Code: in.Code, Language: in.Language, Timeout: timeout, Restart: in.Restart}
-	err = s.interpreter.Run(ctx, request, func(event interpreter.Event) {
+	err = s.Interpreter.Run(ctx, request, func(event interpreter.Event) {
 		switch event.Type {
 		case interpreter.EventStdout:
 			stdout.add(event.Text)
@@ -114,12 +114,12 @@ func (s *server) runCode(ctx context.Context, c call, in codeInput) (*codeResult
 		limit -= clip.EncodedSize(*parts[i])
 		result.Truncated = result.Truncated || len(*parts[i]) < out.written
 	}
-	result.Notice = s.notices.AddTo(s.template.AddFailure(""))
+	result.Notice = s.Notices(s.Template.AddFailure(""))
 	c.awaitTurn(stdout.written + result.imageBytes)
 	return result, nil
 }
 
-func (r *codeResult) addImage(mimeType, encoded string) {
+func (r *CodeResult) addImage(mimeType, encoded string) {
 	data, err := base64.StdEncoding.DecodeString(encoded)
 	switch {
 	case encoded == "":

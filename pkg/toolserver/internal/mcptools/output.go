@@ -1,4 +1,4 @@
-package toolserver
+package mcptools
 
 import (
 	"cmp"
@@ -11,26 +11,25 @@ import (
 )
 
 const (
-	// maxContent is how much of a stream or a file one result holds.
-	maxContent = 1 << 20
-	// minLimit is the smallest limit of output that is applied. It has room for the lines that say what is missing.
-	minLimit = 1 << 10
+	// MaxContent is how much of a stream or a file one result holds.
+	MaxContent = 1 << 20
+	// MinLimit is the smallest limit of output that is applied. It has room for the lines that say what is missing.
+	MinLimit = 1 << 10
 
-	// metaFullOutput, if it is true in a call's _meta, lifts the class's limit. Our packages use it and not an argument, which the tool
-	// server of an earlier release would refuse.
-	metaFullOutput = "sandbox.omnia/fullOutput"
+	// MetaFullOutput, if it is true in a call's _meta, lifts the class's limit.
+	MetaFullOutput = "sandbox.omnia/fullOutput"
 )
 
 // outputLimit returns how many bytes the output of a call may take in JSON; zero if only maxContent applies.
-func (s *server) outputLimit(c call, asked int) (int, error) {
-	if asked < 0 || asked > maxContent {
-		return 0, fmt.Errorf("max_output_bytes must be between %d and %d: get more in several calls", minLimit, maxContent)
+func (s *Server) outputLimit(c call, asked int) (int, error) {
+	if asked < 0 || asked > MaxContent {
+		return 0, fmt.Errorf("max_output_bytes must be between %d and %d: get more in several calls", MinLimit, MaxContent)
 	}
-	limit := cmp.Or(asked, s.maxOutput)
-	if limit == 0 || asked == 0 && c.Params.Meta[metaFullOutput] == true {
+	limit := cmp.Or(asked, s.MaxOutput)
+	if limit == 0 || asked == 0 && c.Params.Meta[MetaFullOutput] == true {
 		return 0, nil
 	}
-	return max(limit, minLimit), nil
+	return max(limit, MinLimit), nil
 }
 
 // output takes one stream of a command. It sends all of it on as text, and keeps the end.
@@ -44,10 +43,10 @@ type output struct {
 	written int
 }
 
-func (s *server) newOutput(stream string, limit int, send func(stream, text string)) *output {
+func (s *Server) newOutput(stream string, limit int, send func(stream, text string)) *output {
 	o := &output{stream: stream, send: send, limit: limit}
 	if limit > 0 {
-		o.spool = s.saved.Spool(stream, limit)
+		o.spool = s.Saved.Spool(stream, limit)
 	}
 	return o
 }
@@ -79,7 +78,7 @@ func (o *output) add(text string) {
 	o.send(o.stream, text)
 	o.written += len(text)
 	o.tail = append(o.tail, text...)
-	o.tail = o.tail[max(0, len(o.tail)-cmp.Or(o.limit, maxContent)):]
+	o.tail = o.tail[max(0, len(o.tail)-cmp.Or(o.limit, MaxContent)):]
 }
 
 // end is as much of the stream's end as takes this many bytes in JSON, in whole characters.
@@ -107,7 +106,7 @@ func (o *output) excerpt(size int) (text, file string) {
 }
 
 // setOutput fills in both streams. They share a limit equally, unless one of them needs less than its half.
-func (r *commandResult) setOutput(stdout, stderr *output, limit int) {
+func (r *CommandResult) setOutput(stdout, stderr *output, limit int) {
 	if limit == 0 {
 		r.Stdout, r.Stderr = stdout.end(clip.MaxEncoded), stderr.end(clip.MaxEncoded)
 		r.Truncated = len(r.Stdout)+len(r.Stderr) < stdout.written+stderr.written

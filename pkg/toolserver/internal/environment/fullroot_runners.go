@@ -1,4 +1,4 @@
-package toolserver
+package environment
 
 import (
 	"slices"
@@ -13,9 +13,9 @@ import (
 // environment returns the variables that all users have in common.
 func (f *fullRoot) environment() process.Environment {
 	env := containerEnvironment()
-	env.Unset(nodeAddressesVariable)
+	env.Unset(NodeAddressesVariable)
 	env.SetDefault("PATH", defaultPath)
-	if usesConnections(env, aptSettingsFile()) { // prepareFullRoot has copied the settings that are needed
+	if usesConnections(env, AptSettingsFile()) { // prepareFullRoot has copied the settings that are needed
 		env.Unset("APT_CONFIG")
 	}
 	if f.SystemBundle != "" {
@@ -40,15 +40,15 @@ func (f *fullRoot) image(uid *uint32) *build.Image {
 	}
 	if f.removeUser != nil {
 		image.AddUser = func() error {
-			_, err := imageUsers.Ensure(f.User.Name, uid)
+			_, err := ImageUsers.Ensure(f.User.Name, uid)
 			return err
 		}
 	}
 	return image
 }
 
-// newRunner returns the Runner of the default user. Its Users give their Runners its later Shell and KernelKills.
-func (f *fullRoot) newRunner(ofClaim, ofE2B *variables) *process.Runner {
+// NewRunner returns the Runner of the default user. Its Users give their Runners its later Shell and KernelKills.
+func (f *fullRoot) NewRunner(ofClaim, ofE2B *Variables) *process.Runner {
 	env := f.environment()
 	all := &userRunners{fullRoot: f, env: env}
 	all.first = &process.Runner{Variables: addedVariables(env, ofClaim, ofE2B), Users: all, SharesSession: f.Evaluations}
@@ -73,7 +73,7 @@ func (u *userRunners) Default() *process.Runner {
 }
 
 func (u *userRunners) Named(name string) (*process.Runner, error) {
-	user, err := imageUsers.Lookup(name)
+	user, err := ImageUsers.Lookup(name)
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-package toolserver
+package mcptools
 
 import (
 	"bytes"
@@ -18,7 +18,7 @@ import (
 // clearlyOctal matches the numbers that are too large to be a mode in decimal.
 var clearlyOctal = regexp.MustCompile(`^(5[2-7]|[67][0-7])[0-7]$`)
 
-type writeInput struct {
+type WriteInput struct {
 	Path     string `json:"path" jsonschema:"absolute, or relative to the working folder"`
 	Content  string `json:"content"`
 	Encoding string `json:"encoding,omitempty" jsonschema:"of content: utf8 (the default) or base64"`
@@ -27,27 +27,27 @@ type writeInput struct {
 }
 
 // Rewrite refuses a number as mode unless its base is clear: 420 may mean 0420, or be 0644 in decimal.
-func (writeInput) Rewrite(arguments mcpserver.Arguments) error {
+func (WriteInput) Rewrite(arguments mcpserver.Arguments) error {
 	if number, ok := arguments["mode"].(json.Number); ok && !clearlyOctal.MatchString(number.String()) {
 		return fmt.Errorf(`mode is the number %.20s, which may not be meant as octal: give a string such as "0644"`, number)
 	}
 	return nil
 }
 
-type writeResult struct {
+type WriteResult struct {
 	Size int64 `json:"size" jsonschema:"of the whole file, in bytes"`
 }
 
-func (s *server) writeFile(_ context.Context, c call, in writeInput) (writeResult, error) {
+func (s *Server) writeFile(_ context.Context, c call, in WriteInput) (WriteResult, error) {
 	data, err := decode(in.Content, in.Encoding)
 	if err != nil {
-		return writeResult{}, err
+		return WriteResult{}, err
 	}
 	var mode *fs.FileMode
 	if in.Mode != "" {
 		bits, err := strconv.ParseUint(strings.TrimPrefix(in.Mode, "0o"), 8, 9)
 		if err != nil {
-			return writeResult{}, fmt.Errorf("mode %q is not valid: give octal permissions from 0000 to 0777", in.Mode)
+			return WriteResult{}, fmt.Errorf("mode %q is not valid: give octal permissions from 0000 to 0777", in.Mode)
 		}
 		mode = new(fs.FileMode(bits))
 	}
@@ -58,9 +58,9 @@ func (s *server) writeFile(_ context.Context, c call, in writeInput) (writeResul
 		err = c.runner.Files.Write(in.Path, bytes.NewReader(data), filesystem.WriteOptions{Mode: mode})
 	}
 	if err != nil {
-		return writeResult{}, fmt.Errorf("writing %s: %w", c.runner.Files.Resolve(in.Path), err)
+		return WriteResult{}, fmt.Errorf("writing %s: %w", c.runner.Files.Resolve(in.Path), err)
 	}
-	return writeResult{Size: size}, nil
+	return WriteResult{Size: size}, nil
 }
 
 func decode(content, encoding string) ([]byte, error) {

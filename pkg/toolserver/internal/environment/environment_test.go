@@ -1,4 +1,4 @@
-package toolserver
+package environment
 
 import (
 	"os"
@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 )
 
@@ -24,7 +23,7 @@ func TestHome_IsTheFirstThatCanBeWritten(t *testing.T) {
 
 func TestEnvironment_AddsWhatProgramsNeed_AndTheImageWins(t *testing.T) {
 	settings, home := t.TempDir(), t.TempDir()
-	require.NoError(t, Prepare(settings, os.DevNull))
+	require.NoError(t, os.WriteFile(settings+"/apt.conf", []byte(AptSettings), 0o600))
 	user, root := account{name: "agent", home: home}, account{name: "root", home: "/root", root: true, aptSettings: settings + "/apt.conf"}
 	for name, tt := range map[string]struct {
 		who           account
@@ -41,7 +40,8 @@ func TestEnvironment_AddsWhatProgramsNeed_AndTheImageWins(t *testing.T) {
 		"a user's own": {user, "PATH=/none USER=a GIT_CONFIG_COUNT=1 PIP_BREAK_SYSTEM_PACKAGES=0", []string{
 			"USER=a", "GIT_CONFIG_COUNT=2", "GIT_CONFIG_KEY_1=safe.directory", "PIP_BREAK_SYSTEM_PACKAGES=0",
 		}, []string{"GIT_CONFIG_KEY_0"}},
-		"root's own": {root, "APT_CONFIG=/apt TAR_OPTIONS=", []string{"APT_CONFIG=/apt", "TAR_OPTIONS="}, nil},
+		"buffered output": {user, "PYTHONUNBUFFERED=", []string{"PYTHONUNBUFFERED="}, []string{"PYTHONUNBUFFERED"}},
+		"root's own":      {root, "APT_CONFIG=/apt TAR_OPTIONS=", []string{"APT_CONFIG=/apt", "TAR_OPTIONS="}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			env := tt.who.complete(strings.Fields(tt.given))
@@ -67,28 +67,4 @@ func TestNPMPrefix_IsSet_UnlessSomethingElseHasChosen(t *testing.T) {
 		}
 		assert.Equal(t, isSet, npmPrefixIn(home)(env).Get("NPM_CONFIG_PREFIX") == home+"/.local", chooser)
 	}
-}
-
-func TestUser_GetsAnEntry_AndTheImageKeepsItsOwn(t *testing.T) {
-	const root, node = "root:x:0:0::/root:/bin/sh\n", "node:x:1000:1000::/home/node:/bin/sh\n"
-	for name, tt := range map[string]struct {
-		user        User
-		image, want string
-	}{
-		"new":                       {User{ID: 65532}, root + node, root + node + "sandbox:x:65532:rest\n"},
-		"no file":                   {User{ID: 65532, Name: "agent"}, "", "agent:x:65532:rest\n"},
-		"no last line break":        {User{ID: 7}, strings.TrimSpace(root), root + "sandbox:x:7:rest\n"},
-		"the image has the ID":      {User{ID: 1000}, root + node, root + node},
-		"the class names it so too": {User{ID: 1000, Name: "node"}, root + node, root + node},
-		"the class renames it":      {User{ID: 1000, Name: "agent"}, root + node, root + "agent:x:1000:rest\n"},
-		"the class takes the name":  {User{ID: 65532, Name: "node"}, root + node, root + "node:x:65532:rest\n"},
-	} {
-		assert.Equal(t, tt.want, tt.user.withEntry(tt.image, "rest"), name)
-	}
-	etc, folder := t.TempDir(), t.TempDir()
-	require.NoError(t, os.WriteFile(etc+"/gitconfig", []byte("[user]\n"), 0o600))
-	require.NoError(t, User{ID: 7, Home: "/home/a"}.AddTo(etc, folder))
-	assert.Equal(t, "[safe]\n\tdirectory = *\n[user]\n", string(filesystem.ReadSettings(folder+"/gitconfig")))
-	assert.Regexp(t, "^sandbox:x:7:7::/home/a:/bin/(ba)?sh\n$", string(filesystem.ReadSettings(folder+"/passwd")))
-	assert.Equal(t, "sandbox:x:7:\n", string(filesystem.ReadSettings(folder+"/group")))
 }

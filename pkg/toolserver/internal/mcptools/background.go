@@ -1,4 +1,4 @@
-package toolserver
+package mcptools
 
 import (
 	"cmp"
@@ -19,40 +19,40 @@ import (
 const (
 	// startWait lets a process that fails at once say so in the result that starts it.
 	startWait = time.Second
-	// maxWaitSeconds is below the minute after which most clients give up.
-	maxWaitSeconds = 50
+	// MaxWaitSeconds is below the minute after which most clients give up.
+	MaxWaitSeconds = 50
 	// stopGrace is how long a process gets between SIGTERM and SIGKILL.
 	stopGrace = 2 * time.Second
 	// maxListedCommand is how much of a command a list shows.
 	maxListedCommand = 200
 )
 
-type startInput struct {
+type StartInput struct {
 	Command string   `json:"command" jsonschema:"a command line for the shell"`
 	Cwd     string   `json:"cwd,omitempty" jsonschema:"the folder to run in; by default the working folder"`
 	Env     []string `json:"env,omitempty" jsonschema:"environment variables to add or replace, each as NAME=value"`
 }
 
 // Rewrite accepts env as an object, as run_command does.
-func (startInput) Rewrite(arguments mcpserver.Arguments) error { return rewriteEnv(arguments) }
+func (StartInput) Rewrite(arguments mcpserver.Arguments) error { return rewriteEnv(arguments) }
 
-type checkInput struct {
+type CheckInput struct {
 	PID         int     `json:"pid,omitempty" jsonschema:"from start_process; leave it out to list the running processes"`
 	Input       string  `json:"input,omitempty" jsonschema:"text to write to its standard input first; end a line with a line break"`
 	WaitSeconds float64 `json:"wait_seconds,omitempty" jsonschema:"how long to wait for it to end; at most 50"`
 }
 
-type stopInput struct {
+type StopInput struct {
 	PID int `json:"pid" jsonschema:"from start_process"`
 }
 
-type processResult struct {
+type ProcessResult struct {
 	PID       int             `json:"pid,omitempty"`
 	Running   bool            `json:"running"`
 	ExitCode  *int            `json:"exit_code,omitempty" jsonschema:"set once it has ended; 128 plus the signal's number if a signal ended it"`
 	Output    string          `json:"output" jsonschema:"what it has written to stdout and stderr since the last call"`
 	LeftOut   int64           `json:"left_out_bytes,omitempty" jsonschema:"how many bytes of earlier output are not shown"`
-	Processes []listedProcess `json:"processes,omitempty" jsonschema:"the running processes, if no pid was given"`
+	Processes []ListedProcess `json:"processes,omitempty" jsonschema:"the running processes, if no pid was given"`
 	Notice    string          `json:"sandbox_notice,omitempty"`
 
 	OutOfMemory bool `json:"out_of_memory,omitempty" jsonschema:"a process was killed at the memory limit"`
@@ -60,14 +60,14 @@ type processResult struct {
 	DescendantsRunning bool `json:"descendants_running,omitempty" jsonschema:"it has ended, but processes that it started still run; stop_process ends them"`
 }
 
-type listedProcess struct {
+type ListedProcess struct {
 	PID     int    `json:"pid"`
 	Command string `json:"command"`
 
 	DescendantsRunning bool `json:"descendants_running,omitempty" jsonschema:"it has ended, but processes that it started still run"`
 }
 
-func (s *server) startProcess(ctx context.Context, c call, in startInput) (*processResult, error) {
+func (s *Server) startProcess(ctx context.Context, c call, in StartInput) (*ProcessResult, error) {
 	if in.Command == "" {
 		return nil, errors.New("command is empty: give a command line")
 	}
@@ -76,16 +76,16 @@ func (s *server) startProcess(ctx context.Context, c call, in startInput) (*proc
 		return nil, err
 	}
 	asked := process.Description{Program: cmd.Args[0], Args: cmd.Args[1:], Dir: in.Cwd}
-	p, reader, err := s.processes.Start(process.Spec{Cmd: cmd, OpenInput: true}, asked)
+	p, reader, err := s.Processes.Start(process.Spec{Cmd: cmd, OpenInput: true}, asked)
 	if err != nil {
 		return nil, err
 	}
 	return s.report(ctx, c, p, reader, startWait)
 }
 
-func (s *server) checkProcess(ctx context.Context, c call, in checkInput) (*processResult, error) {
-	if in.WaitSeconds < 0 || in.WaitSeconds > maxWaitSeconds {
-		return nil, fmt.Errorf("wait_seconds must be between 0 and %d: call again to wait longer", maxWaitSeconds)
+func (s *Server) checkProcess(ctx context.Context, c call, in CheckInput) (*ProcessResult, error) {
+	if in.WaitSeconds < 0 || in.WaitSeconds > MaxWaitSeconds {
+		return nil, fmt.Errorf("wait_seconds must be between 0 and %d: call again to wait longer", MaxWaitSeconds)
 	}
 	if in.PID == 0 {
 		if in.Input != "" {
@@ -109,21 +109,21 @@ func (s *server) checkProcess(ctx context.Context, c call, in checkInput) (*proc
 	return s.report(ctx, c, p, p.Attach(process.Unread), wait)
 }
 
-func (s *server) listProcesses(c call) *processResult {
-	result := &processResult{}
-	for _, p := range slices.DeleteFunc(s.processes.Running(), c.isForeign) {
-		result.Processes = append(result.Processes, listedProcess{PID: p.PID, Command: listedCommand(p)})
+func (s *Server) listProcesses(c call) *ProcessResult {
+	result := &ProcessResult{}
+	for _, p := range slices.DeleteFunc(s.Processes.Running(), c.isForeign) {
+		result.Processes = append(result.Processes, ListedProcess{PID: p.PID, Command: listedCommand(p)})
 		result.Running = true
 	}
-	for _, p := range slices.DeleteFunc(s.processes.Lingering(), c.isForeign) {
-		listed := listedProcess{PID: p.PID, Command: listedCommand(p), DescendantsRunning: true}
+	for _, p := range slices.DeleteFunc(s.Processes.Lingering(), c.isForeign) {
+		listed := ListedProcess{PID: p.PID, Command: listedCommand(p), DescendantsRunning: true}
 		result.Processes = append(result.Processes, listed)
 	}
 	return result
 }
 
-func (s *server) findProcess(c call, pid int) (*process.Job, error) {
-	p, err := s.processes.Find(pid)
+func (s *Server) findProcess(c call, pid int) (*process.Job, error) {
+	p, err := s.Processes.Find(pid)
 	if err == nil && c.isForeign(p) {
 		return nil, fmt.Errorf("process %d belongs to another user: give a pid that start_process has returned", pid)
 	}
@@ -148,10 +148,10 @@ func listedCommand(p *process.Job) string {
 	return clip.Prefix(command, maxListedCommand)
 }
 
-func (s *server) stopProcess(ctx context.Context, c call, in stopInput) (*processResult, error) {
+func (s *Server) stopProcess(ctx context.Context, c call, in StopInput) (*ProcessResult, error) {
 	p, err := s.findProcess(c, in.PID)
 	if err != nil && c.mayKill(in.PID) && process.KillOffender(in.PID) {
-		return &processResult{PID: in.PID}, nil
+		return &ProcessResult{PID: in.PID}, nil
 	}
 	if err != nil {
 		return nil, err
@@ -161,7 +161,7 @@ func (s *server) stopProcess(ctx context.Context, c call, in stopInput) (*proces
 }
 
 // report reads output until the process ends or the wait is over, keeps its end, and closes the reader.
-func (s *server) report(ctx context.Context, c call, p *process.Job, reader *process.Reader, wait time.Duration) (*processResult, error) {
+func (s *Server) report(ctx context.Context, c call, p *process.Job, reader *process.Reader, wait time.Duration) (*ProcessResult, error) {
 	defer reader.Close()
 	limit, err := s.outputLimit(c, 0)
 	if err != nil {
@@ -183,7 +183,7 @@ func (s *server) report(ctx context.Context, c call, p *process.Job, reader *pro
 		return nil, front.ErrEnding
 	}
 	out.flush()
-	result := &processResult{PID: p.PID, Running: !errors.Is(err, io.EOF), Output: out.end(cmp.Or(limit, clip.MaxEncoded))}
+	result := &ProcessResult{PID: p.PID, Running: !errors.Is(err, io.EOF), Output: out.end(cmp.Or(limit, clip.MaxEncoded))}
 	result.LeftOut = reader.Missed + int64(out.written-len(result.Output))
 	if !result.Running {
 		exit := p.Exit()
@@ -191,10 +191,10 @@ func (s *server) report(ctx context.Context, c call, p *process.Job, reader *pro
 		result.DescendantsRunning = p.HasDescendants()
 		result.OutOfMemory = exit.OutOfMemory()
 		if result.OutOfMemory {
-			result.Notice = "A process was killed because " + s.memory.Cause()
+			result.Notice = "A process was killed because " + s.Memory.Cause()
 		}
 	}
-	result.Notice = s.notices.AddTo(result.Notice)
+	result.Notice = s.Notices(result.Notice)
 	c.awaitTurn(len(result.Output))
 	return result, nil
 }

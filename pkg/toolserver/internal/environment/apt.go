@@ -1,4 +1,4 @@
-package toolserver
+package environment
 
 import (
 	"errors"
@@ -16,12 +16,12 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 )
 
-// aptFolders are where apt downloads. An image in which apt has run has them empty, and they belong to the user _apt.
-var aptFolders = []string{"/var/lib/apt/lists/partial", "/var/lib/apt/lists/auxfiles", "/var/cache/apt/archives/partial"}
+// AptFolders are where apt downloads. An image in which apt has run has them empty, and they belong to the user _apt.
+var AptFolders = []string{"/var/lib/apt/lists/partial", "/var/lib/apt/lists/auxfiles", "/var/cache/apt/archives/partial"}
 
-// removeClosedFolders removes those of apt's folders that root cannot write without capabilities, so that apt creates them anew. A folder
+// RemoveClosedFolders removes those of apt's folders that root cannot write without capabilities, so that apt creates them anew. A folder
 // that is not empty stays.
-func removeClosedFolders(folders []string, writable func(string) bool) {
+func RemoveClosedFolders(folders []string, writable func(string) bool) {
 	for _, folder := range folders {
 		if writable(folder) {
 			continue
@@ -32,31 +32,31 @@ func removeClosedFolders(folders []string, writable func(string) bool) {
 	}
 }
 
-// aptSettingsOfImage is read before the image's own settings, which therefore win.
-const aptSettingsOfImage = "/etc/apt/apt.conf.d/00-sandbox-tools"
+// AptSettingsOfImage is read before the image's own settings, which therefore win.
+const AptSettingsOfImage = "/etc/apt/apt.conf.d/00-sandbox-tools"
 
-// toolsPath is where a sandbox sees this program. A pod may run it from a second mount, whose path has a suffix.
-const toolsPath = "/.omnia"
+// ToolsPath is where a sandbox sees this program. A pod may run it from a second mount, whose path has a suffix.
+const ToolsPath = "/.omnia"
 
-// aptSettingsFile returns the path of the file that Prepare writes beside this program.
-func aptSettingsFile() string {
+// AptSettingsFile returns the path of the file that Prepare writes beside this program.
+func AptSettingsFile() string {
 	program, err := os.Executable()
 	if err != nil {
 		return ""
 	}
 	folder := filepath.Dir(program)
-	if strings.HasPrefix(folder, toolsPath+"-") { // the second mount, which lacks the volume of PrepareTrust
-		folder = toolsPath
+	if strings.HasPrefix(folder, ToolsPath+"-") { // the second mount, which lacks the volume of PrepareTrust
+		folder = ToolsPath
 	}
 	return filepath.Join(folder, trust.AptFile)
 }
 
-// configureApt writes apt's settings into the image unless Prepare has written them, which it has not if this program is on an image volume.
-func configureApt(prepared, ofImage string) {
+// ConfigureApt writes apt's settings into the image unless Prepare has written them, which it has not if this program is on an image volume.
+func ConfigureApt(prepared, ofImage string) {
 	if _, err := os.Stat(prepared); err == nil {
 		return
 	}
-	writeAptSettings(ofImage, aptSettings)
+	writeAptSettings(ofImage, AptSettings)
 }
 
 // plainHost matches the entries of NO_PROXY that can be part of the name of an apt setting.
@@ -71,7 +71,7 @@ func usesConnections(env process.Environment, prepared string) bool {
 // They name the proxy too, because sudo and su drop the variables that do.
 func aptSettingsWithFullRoot(prepared string, env process.Environment) string {
 	var settings strings.Builder
-	settings.WriteString(strings.ReplaceAll(prepared, aptSettings, ""))
+	settings.WriteString(strings.ReplaceAll(prepared, AptSettings, ""))
 	for _, scheme := range []string{"http", "https"} {
 		fmt.Fprintf(&settings, "Acquire::%s::Proxy %q;\n", scheme, env.Get(scheme+"_proxy"))
 		for host := range strings.SplitSeq(env.Get("no_proxy"), ",") {
@@ -90,3 +90,6 @@ func writeAptSettings(ofImage, settings string) {
 		log.Printf("apt will fail, because its settings cannot be written: %v", err)
 	}
 }
+
+// AptSettings are read before those of the image, which therefore win.
+const AptSettings = "APT::Sandbox::User \"root\";\n"
