@@ -21,7 +21,11 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/server/keystore"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
+	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/authn"
+	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/handlerchain"
+	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/options"
 	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/policyparams"
+	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/scheme"
 )
 
 // Config is the configuration of a server.
@@ -33,7 +37,7 @@ type Config struct {
 	EnrolmentClass string
 	// ClassPodKeys are the keys of labels and annotations that a class may set.
 	ClassPodKeys []string
-	Workspaces   WorkspaceOptions
+	Workspaces   options.Workspaces
 	Etcd         *txn.Client
 	Host         kubernetes.Interface // for the subresource proxy and the pod endpoint
 	Keys         *keystore.Store
@@ -49,8 +53,8 @@ type Config struct {
 	// Namespace is where the server and the snapshot store run.
 	Namespace string
 
-	credentials *credentials
-	batches     *batches
+	credentials *authn.Credentials
+	batches     *handlerchain.Batches
 }
 
 // Config turns the options into a configuration. An embedded etcd must already run, and its endpoint be set.
@@ -58,18 +62,18 @@ func (o *Options) Config(traces *traces) (*Config, error) {
 	if err := o.Generic.SecureServing.MaybeDefaultWithSelfSignedCerts("localhost", nil, []net.IP{net.IPv4(127, 0, 0, 1)}); err != nil {
 		return nil, fmt.Errorf("making a self-signed serving certificate: %w", err)
 	}
-	generic := genericapiserver.NewRecommendedConfig(Codecs)
+	generic := genericapiserver.NewRecommendedConfig(scheme.Codecs)
 	if err := o.ServerRun.ApplyTo(&generic.Config); err != nil {
 		return nil, fmt.Errorf("applying the serving options: %w", err)
 	}
-	namer := openapi.NewDefinitionNamer(Scheme)
+	namer := openapi.NewDefinitionNamer(scheme.Scheme)
 	generic.OpenAPIConfig = genericapiserver.DefaultOpenAPIConfig(generatedopenapi.GetOpenAPIDefinitions, namer)
 	generic.OpenAPIV3Config = genericapiserver.DefaultOpenAPIV3Config(generatedopenapi.GetOpenAPIDefinitions, namer)
 	generic.OpenAPIConfig.Info.Title = "Omnia Sandboxes"
 	generic.OpenAPIV3Config.Info.Title = "Omnia Sandboxes"
 	// kubectl sandbox version reads it there: the aggregator does not pass /version on.
 	generic.OpenAPIConfig.Info.Version, generic.OpenAPIV3Config.Info.Version = version.Version, version.Version
-	generic.LongRunningFunc = isLongRunning
+	generic.LongRunningFunc = handlerchain.IsLongRunning
 	recommended := *o.Generic
 	recommended.Traces = nil // traces.applyTo replaces them
 	recommended.ExtraAdmissionInitializers = o.admissionInitializers
@@ -81,7 +85,7 @@ func (o *Options) Config(traces *traces) (*Config, error) {
 	if err := ignoreWebhooks(generic.SharedInformerFactory, o.IgnoredWebhooks); err != nil {
 		return nil, fmt.Errorf("applying --ignore-webhook: %w", err)
 	}
-	generic.SecureServing.Listener = newHeaderMeter(limitConnections(generic.SecureServing.Listener, maxConnections))
+	generic.SecureServing.Listener = handlerchain.NewHeaderMeter(handlerchain.LimitConnections(generic.SecureServing.Listener, handlerchain.MaxConnections))
 	var err error
 	if generic.Authorization.Authorizer, err = o.authorizer(); err != nil {
 		return nil, err
@@ -92,15 +96,15 @@ func (o *Options) Config(traces *traces) (*Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("making a client of the host cluster: %w", err)
 	}
-	known := &credentials{
-		tokens:   callertoken.NewReviewer(client.AuthenticationV1().TokenReviews(), renewals.MaxReviewAge),
-		accounts: findAccounts(client.CoreV1()),
-		clock:    o.Clock,
+	known := &authn.Credentials{
+		Tokens:   callertoken.NewReviewer(client.AuthenticationV1().TokenReviews(), renewals.MaxReviewAge),
+		Accounts: authn.FindAccounts(client.CoreV1()),
+		Clock:    o.Clock,
 	}
-	generic.Authentication.Authenticator = finishReviews(withCallerToken(generic.Authentication.Authenticator, known))
-	renewals := &batches{gateway: serviceaccount.MakeUsername(o.Namespace, gatewayAccount), credentials: known}
+	generic.Authentication.Authenticator = handlerchain.FinishReviews(handlerchain.WithCallerToken(generic.Authentication.Authenticator, known))
+	renewals := &handlerchain.Batches{Gateway: serviceaccount.MakeUsername(o.Namespace, handlerchain.GatewayAccount), Credentials: known}
 	generic.BuildHandlerChainFunc = func(api http.Handler, c *genericapiserver.Config) http.Handler {
-		return buildHandlerChain(api, c, renewals)
+		return handlerchain.Build(api, c, renewals)
 	}
 	if generic.AuditBackend != nil {
 		generic.AuditBackend = withoutSecrets{generic.AuditBackend}
@@ -108,6 +112,6 @@ func (o *Options) Config(traces *traces) (*Config, error) {
 	return &Config{
 		Generic: generic, Host: client, Clock: o.Clock, MaxWaiters: o.MaxWaiters, EnrolmentClass: o.Egress.EnrolmentClass, Workspaces: o.Workspaces,
 		ClassPodKeys: o.Platform.ClassKeys, MaxKeep: o.MaxKeep, PreviewDomain: o.PreviewDomain, credentials: known,
-		Snapshots: o.Snapshots.forControllers(), Namespace: o.Namespace, batches: renewals,
+		Snapshots: o.Snapshots.ForControllers(), Namespace: o.Namespace, batches: renewals,
 	}, nil
 }

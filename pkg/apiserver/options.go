@@ -27,6 +27,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/version"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/preview"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/leadership"
+	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/options"
+	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/scheme"
 	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/servingcert"
 )
 
@@ -49,11 +51,11 @@ type Options struct {
 	EmbeddedEtcdDir        string // empty if --etcd-servers is set
 	EmbeddedEtcdQuotaBytes int64
 	Store                  StoreOptions
-	Workspaces             WorkspaceOptions
-	Egress                 EgressOptions
-	Snapshots              SnapshotOptions
-	Sessions               SessionOptions
-	Platform               PlatformOptions
+	Workspaces             options.Workspaces
+	Egress                 options.Egress
+	Snapshots              options.Snapshots
+	Sessions               options.Sessions
+	Platform               options.Platform
 	IgnoredWebhooks        []string
 	MaxWaiters             int
 	MaxKeep                time.Duration
@@ -84,20 +86,20 @@ func init() {
 // NewOptions returns the defaults.
 func NewOptions() *Options {
 	o := &Options{
-		Generic:                genericoptions.NewRecommendedOptions(DefaultEtcdPrefix, Codecs.LegacyCodec(v1alpha1.SchemeGroupVersion)),
+		Generic:                genericoptions.NewRecommendedOptions(DefaultEtcdPrefix, scheme.Codecs.LegacyCodec(v1alpha1.SchemeGroupVersion)),
 		ServerRun:              genericoptions.NewServerRunOptions(),
 		Logs:                   logsapi.NewLoggingConfiguration(),
 		EmbeddedEtcdQuotaBytes: 2 << 30,
 		MaxWaiters:             170, // the seats that manifests/base/prerequisites/flowcontrol.yaml gives acquires in the Kubernetes API server
 		MaxKeep:                24 * time.Hour,
-		Workspaces:             defaultWorkspaceOptions(),
-		Egress:                 defaultEgressOptions(),
-		Snapshots:              defaultSnapshotOptions(),
-		Sessions:               defaultSessionOptions(),
+		Workspaces:             options.DefaultWorkspaces(),
+		Egress:                 options.DefaultEgress(),
+		Snapshots:              options.DefaultSnapshots(),
+		Sessions:               options.DefaultSessions(),
 		Namespace:              ownNamespace(),
 		ServiceName:            "sandbox-apiserver",
 		DNSPeers:               []string{hostobjects.KubeDNS},
-		Platform:               defaultPlatformOptions(),
+		Platform:               options.DefaultPlatform(),
 		ToolsImage:             "sandbox.omnia/sandbox-tools:" + version.ImageTag,
 		HostQPS:                200,
 		HostBurst:              400,
@@ -150,11 +152,11 @@ func (o *Options) Flags() *cliflag.NamedFlagSets {
 	own.Float32Var(&o.HostQPS, "kube-api-qps", o.HostQPS, "Maximum requests per second from the controllers to the host cluster.")
 	own.IntVar(&o.HostBurst, "kube-api-burst", o.HostBurst, "Maximum burst of requests from the controllers to the host cluster.")
 	o.Election.AddFlags(own)
-	o.Workspaces.addFlags(sets.FlagSet("workspaces"))
-	o.Egress.addFlags(sets.FlagSet("egress"))
-	o.Snapshots.addFlags(sets.FlagSet("snapshots"))
-	o.Platform.addFlags(sets.FlagSet("pods"))
-	o.Sessions.addFlags(sets.FlagSet("agent sessions"))
+	o.Workspaces.AddFlags(sets.FlagSet("workspaces"))
+	o.Egress.AddFlags(sets.FlagSet("egress"))
+	o.Snapshots.AddFlags(sets.FlagSet("snapshots"))
+	o.Platform.AddFlags(sets.FlagSet("pods"))
+	o.Sessions.AddFlags(sets.FlagSet("agent sessions"))
 
 	o.Generic.Etcd.AddFlags(sets.FlagSet("etcd"))
 	o.etcdServers = sets.FlagSet("etcd").Lookup("etcd-servers")
@@ -259,6 +261,6 @@ func (o *Options) Validate() error {
 	}
 	return utilerrors.NewAggregate(slices.Concat(errs, o.Election.Validate(), o.validateServingCert(), o.Generic.SecureServing.Validate(),
 		o.Generic.Authentication.Validate(), o.Generic.Authorization.Validate(), o.Generic.Audit.Validate(), o.Generic.Features.Validate(),
-		o.Generic.Admission.Validate(), o.ServerRun.Validate(), o.Workspaces.validate(), o.Egress.validate(),
-		o.Sessions.validate(), o.Platform.validate(), o.Snapshots.validate()))
+		o.Generic.Admission.Validate(), o.ServerRun.Validate(), o.Workspaces.Validate(), o.Egress.Validate(),
+		o.Sessions.Validate(), o.Platform.Validate(), o.Snapshots.Validate()))
 }

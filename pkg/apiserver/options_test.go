@@ -7,6 +7,8 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/scheme"
 )
 
 func parsed(t *testing.T, args ...string) *Options {
@@ -118,7 +120,7 @@ func TestNewStoreIsAcceptedOnlyByTheFlag(t *testing.T) {
 }
 
 func TestNoProtobufIsOffered(t *testing.T) {
-	for _, info := range (withoutProtobuf{Codecs}).SupportedMediaTypes() {
+	for _, info := range (scheme.WithoutProtobuf{scheme.Codecs}).SupportedMediaTypes() {
 		assert.NotContains(t, info.MediaType, "protobuf", "the namespace controller would request it, and fail")
 	}
 }

@@ -119,15 +119,15 @@ func (o *Options) serve(ctx context.Context, group *errgroup.Group, traces *trac
 	controllers := controller.Config{
 		Host: host, Loopback: config.Generic.LoopbackClientConfig, Namespace: o.Namespace, Election: o.Election,
 		Confirm: guard.Confirm, StoreSince: guard.AcceptedAt(), Clock: config.Clock, ToolsImage: o.ToolsImage,
-		Workspaces: o.Workspaces.forControllers(), Network: o.Egress.forControllers(o.ServiceName, resolver), Keys: config.Keys.Ring, Sessions: config.Sessions,
+		Workspaces: o.Workspaces.ForControllers(), Network: o.Egress.ForControllers(o.ServiceName, resolver), Keys: config.Keys.Ring, Sessions: config.Sessions,
 		MigrateClaim: server.claims.Migrate, Platform: o.Platform.Platform, Snapshots: config.Snapshots,
 	}
 	controllers.WhileLeading = server.recoverRecords
 	controllers.Network.HasDNS = len(dns.Servers) > 0
 	controllers.Network.ClusterDNS = dns
-	controllers.Network.Control = o.Egress.control(o.Generic.SecureServing.BindAddress)
+	controllers.Network.Control = o.Egress.Control(o.Generic.SecureServing.BindAddress)
 	traces.applyToControllers(&controllers)
-	ports, err := o.Egress.listen(o.Generic.SecureServing.BindAddress)
+	ports, err := listenForPods(&o.Egress, o.Generic.SecureServing.BindAddress)
 	if err != nil {
 		return err
 	}

@@ -1,12 +1,14 @@
 package apiserver
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"net/http"
 	"os"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/managedfields"
 	"k8s.io/apiserver/pkg/admission"
@@ -19,6 +21,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/budget"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/keystore"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/portproxy"
@@ -27,6 +30,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/endings"
 	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/neighbours"
 	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/podendpoint"
+	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/scheme"
 	"github.com/altairalabs/omnia-sandboxes/registry/connection"
 	"github.com/altairalabs/omnia-sandboxes/registry/connectionsession"
 	"github.com/altairalabs/omnia-sandboxes/registry/governance"
@@ -97,24 +101,24 @@ func (c *Config) New() (*Server, error) {
 
 // addResources builds the registries of sandboxes, and installs them beside these resources.
 func (s *Server) addResources(c *Config, completed genericapiserver.CompletedConfig, resources map[string]rest.Storage) (*claimstorage.Storage, error) {
-	classes, err := sandboxclass.NewNamespacedREST(Scheme, completed.RESTOptionsGetter, c.ClassPodKeys...)
+	classes, err := sandboxclass.NewNamespacedREST(scheme.Scheme, completed.RESTOptionsGetter, c.ClassPodKeys...)
 	if err != nil {
 		return nil, err
 	}
-	clusterClasses, err := sandboxclass.NewClusterREST(Scheme, completed.RESTOptionsGetter, c.ClassPodKeys...)
+	clusterClasses, err := sandboxclass.NewClusterREST(scheme.Scheme, completed.RESTOptionsGetter, c.ClassPodKeys...)
 	if err != nil {
 		return nil, err
 	}
 	shared := sharing.Options(completed.RESTOptionsGetter)
-	boxes, err := sandboxregistry.NewStorage(Scheme, shared, c.Etcd, c.Clock, c.StoreSince)
+	boxes, err := sandboxregistry.NewStorage(scheme.Scheme, shared, c.Etcd, c.Clock, c.StoreSince)
 	if err != nil {
 		return nil, err
 	}
-	pools, err := sandboxpool.NewStorage(Scheme, completed.RESTOptionsGetter)
+	pools, err := sandboxpool.NewStorage(scheme.Scheme, completed.RESTOptionsGetter)
 	if err != nil {
 		return nil, err
 	}
-	projects, err := governance.NewProjects(Scheme, completed.RESTOptionsGetter)
+	projects, err := governance.NewProjects(scheme.Scheme, completed.RESTOptionsGetter)
 	if err != nil {
 		return nil, err
 	}
@@ -125,31 +129,31 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 	if err != nil {
 		return nil, err
 	}
-	connections, err := connection.NewREST(Scheme, completed.RESTOptionsGetter, completed.Authorization.Authorizer, c.Clock)
+	connections, err := connection.NewREST(scheme.Scheme, completed.RESTOptionsGetter, completed.Authorization.Authorizer, c.Clock)
 	if err != nil {
 		return nil, err
 	}
-	sessions, err := connectionsession.New(Scheme, completed.RESTOptionsGetter)
+	sessions, err := connectionsession.New(scheme.Scheme, completed.RESTOptionsGetter)
 	if err != nil {
 		return nil, err
 	}
-	if s.snapshots, err = sandboxsnapshot.New(Scheme, completed.RESTOptionsGetter, c.Clock, c.Snapshots.NamespaceCount); err != nil {
+	if s.snapshots, err = sandboxsnapshot.New(scheme.Scheme, completed.RESTOptionsGetter, c.Clock, c.Snapshots.NamespaceCount); err != nil {
 		return nil, err
 	}
-	builds, err := sandboxbuild.New(Scheme, completed.RESTOptionsGetter, c.Snapshots.NamespaceCount)
+	builds, err := sandboxbuild.New(scheme.Scheme, completed.RESTOptionsGetter, c.Snapshots.NamespaceCount)
 	if err != nil {
 		return nil, err
 	}
 	callerKeys, err := sandboxkey.NewREST(sandboxkey.Config{
-		Scheme: Scheme, RESTOptions: completed.RESTOptionsGetter, Runtimes: s.neighbours, Authorizer: completed.Authorization.Authorizer, Clock: c.Clock,
+		Scheme: scheme.Scheme, RESTOptions: completed.RESTOptionsGetter, Runtimes: s.neighbours, Authorizer: completed.Authorization.Authorizer, Clock: c.Clock,
 	})
 	if err != nil {
 		return nil, err
 	}
-	c.credentials.keys, c.credentials.ring = callerKeys, c.Keys.Ring
+	c.credentials.Keys, c.credentials.Ring = callerKeys, c.Keys.Ring
 	namespaces := c.Generic.SharedInformerFactory.Core().V1().Namespaces().Lister()
 	claims, err := claimstorage.NewStorage(claimstorage.Config{
-		Scheme: Scheme, RESTOptions: shared, Etcd: c.Etcd, Clock: c.Clock, Neighbours: s.neighbours, Workspaces: workspaces,
+		Scheme: scheme.Scheme, RESTOptions: shared, Etcd: c.Etcd, Clock: c.Clock, Neighbours: s.neighbours, Workspaces: workspaces,
 		Classes: sandboxclass.Finder{Namespaced: classes, ClusterWide: clusterClasses, Namespaces: namespaces}.Find,
 		Free:    boxes.Free, Pools: pools.Pools.ExistsFor, Pods: boxes.PodFinder(c.Host.CoreV1()), Connections: connections.Find, Keys: c.Keys.Ring,
 		Authorizer: completed.Authorization.Authorizer, Admission: completed.AdmissionControl, MaxWaiters: c.MaxWaiters,
@@ -157,15 +161,15 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 		Sandboxes: boxes.FindCached, SendVariables: portproxy.SendVariables, Namespaces: namespaces, Snapshots: s.snapshots,
 		Builds: builds, Uploads: c.uploads(), Publish: s.endings.Publish,
 		VolumeClaims: volumeClaimFinder(c.Generic.SharedInformerFactory, c.Host.CoreV1()),
-		Reauthorize:  c.credentials.reauthorizer(completed.Authorization.Authorizer),
+		Reauthorize:  c.credentials.Reauthorizer(completed.Authorization.Authorizer),
 	})
 	if err != nil {
 		return nil, err
 	}
 	boxes.Status.BindClaim = claims.BindClaim
-	c.batches.acquire = claims.Acquire
-	c.batches.admission = completed.AdmissionControl
-	c.batches.catchUp = claims.CatchUp
+	c.batches.Acquire = claims.Acquire
+	c.batches.Admission = completed.AdmissionControl
+	c.batches.CatchUp = claims.CatchUp
 	s.claims, s.free, s.versions = claims, boxes.Free, workspaces.Versions
 	diffs, transfers := workspaces.Versions.Relays(c.Host.CoreV1(), c.Keys.Ring)
 	maps.Copy(resources, map[string]rest.Storage{
@@ -221,8 +225,8 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 }
 
 func (s *Server) install(claims *claimstorage.Storage, resources map[string]rest.Storage) error {
-	group := genericapiserver.NewDefaultAPIGroupInfo(sandbox.GroupName, Scheme, runtime.NewParameterCodec(Scheme), Codecs)
-	group.NegotiatedSerializer = withoutProtobuf{Codecs}
+	group := genericapiserver.NewDefaultAPIGroupInfo(sandbox.GroupName, scheme.Scheme, runtime.NewParameterCodec(scheme.Scheme), scheme.Codecs)
+	group.NegotiatedSerializer = scheme.WithoutProtobuf{scheme.Codecs}
 	group.VersionedResourcesStorageMap[v1alpha1.SchemeGroupVersion.Version] = resources
 	if err := s.Generic.InstallAPIGroup(&group); err != nil {
 		return fmt.Errorf("installing the group %s: %w", sandbox.GroupName, err)
@@ -244,4 +248,11 @@ func (s *Server) install(claims *claimstorage.Storage, resources map[string]rest
 		return fmt.Errorf("adding a readiness check: %w", err)
 	}
 	return nil
+}
+
+func (c *Config) uploads() sandboxbuild.Uploads {
+	store := func(ctx context.Context) (snapshotapi.Client, error) {
+		return c.Snapshots.StoreAt(c.Host.CoreV1().Services(c.Namespace).Get(ctx, snapshotapi.StoreName, metav1.GetOptions{}))
+	}
+	return sandboxbuild.Uploads{Limits: c.Snapshots.SnapshotLimits, Store: store, Revoked: c.credentials.Revoked}
 }

@@ -22,6 +22,6 @@ func TestValidate_Sessions(t *testing.T) {
 		"--trust-domain=A/b":                            "--trust-domain",
 		"--usage-report-url=ledger":                     "begins with https://",
 	} {
-		assert.Contains(t, fmt.Sprint(errors.Join(parsed(t, strings.Fields(flags)...).Sessions.validate()...)), says, flags)
+		assert.Contains(t, fmt.Sprint(errors.Join(parsed(t, strings.Fields(flags)...).Sessions.Validate()...)), says, flags)
 	}
 }

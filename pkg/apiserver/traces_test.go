@@ -18,6 +18,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/spans/otlptest"
+	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver/internal/scheme"
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller"
 )
 
@@ -48,7 +49,7 @@ func TestTraces_WithoutTheFlag_AreOff(t *testing.T) {
 	o := parsed(t, "--embedded-etcd-dir=/data")
 	traces, err := o.startTraces(t.Context())
 	require.NoError(t, err)
-	config, controllers := genericapiserver.NewConfig(Codecs), controller.Config{Host: &rest.Config{}, Loopback: &rest.Config{}}
+	config, controllers := genericapiserver.NewConfig(scheme.Codecs), controller.Config{Host: &rest.Config{}, Loopback: &rest.Config{}}
 	was := config.TracerProvider
 	traces.applyTo(config)
 	traces.applyToControllers(&controllers)
@@ -76,7 +77,7 @@ func TestTraces_TheServerEnds_TheLastSpansAreExported(t *testing.T) {
 	require.NoError(t, err)
 	defer collector.Close()
 	traces := started(t, collector.Address())
-	config := genericapiserver.NewConfig(Codecs)
+	config := genericapiserver.NewConfig(scheme.Codecs)
 	traces.applyTo(config)
 	require.NoError(t, config.TracerProvider.Shutdown(t.Context()), "the generic server does this when it ends, before the controllers do")
 	_, span := config.TracerProvider.Tracer("test").Start(t.Context(), "the last")

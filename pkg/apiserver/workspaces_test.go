@@ -1,23 +1,14 @@
 package apiserver
 
 import (
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"k8s.io/apiserver/pkg/authentication/user"
-	"k8s.io/apiserver/pkg/endpoints/request"
-	genericapiserver "k8s.io/apiserver/pkg/server"
-	restclient "k8s.io/client-go/rest"
-	"k8s.io/utils/clock"
 
-	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
-	"github.com/altairalabs/omnia-sandboxes/internal/server/delegation"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
 
@@ -47,30 +38,15 @@ func TestWorkspaceFlags_ReachTheControllers(t *testing.T) {
 	o := parsed(t, "--provision-workspace-volumes=false", "--workspace-storage-class=nfs", "--workspace-content-scoped",
 		"--mount-check-interval=1s", "--session-retention=1h", "--project-versions-kept=2", "--max-workspace-pods=3", "--project-max-files=4",
 		"--promotion-max-files=5", "--project-max-bytes=1Ki", "--delegation-issuer=omnia", "--delegation-jwks=https://omnia/keys")
-	assert.Empty(t, o.Workspaces.validate())
+	assert.Empty(t, o.Workspaces.Validate())
 	assert.Equal(t, setup.Workspaces{
 		StorageClass: "nfs", ContentScoped: true, CheckInterval: time.Second, SessionRetention: time.Hour, VersionsKept: 2, MaxPods: 3,
 		Limits: task.Limits{Files: 4, Changes: 5, Bytes: 1024},
-	}, o.Workspaces.forControllers())
-}
-
-func TestHandlerChain_TheDelegationToken_ReachesTheVerifierAlone(t *testing.T) {
-	config := genericapiserver.NewConfig(Codecs)
-	config.LoopbackClientConfig, config.RequestInfoResolver = &restclient.Config{BearerToken: "own"}, genericapiserver.NewRequestInfoResolver(config)
-	require.NoError(t, parsed(t).ServerRun.ApplyTo(config))
-	var refused error
-	chain := buildHandlerChain(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		assert.Empty(t, r.Header.Values(v1alpha1.DelegationHeader))
-		_, refused = delegation.New("omnia", "https://omnia.test", clock.RealClock{}).User(r.Context(), delegation.Request{})
-	}), config, nil)
-	r := httptest.NewRequestWithContext(request.WithUser(t.Context(), &user.DefaultInfo{Name: "a"}), http.MethodPost, claimsPath+"/-/acquire", nil)
-	r.Header.Set(v1alpha1.DelegationHeader, "garbled")
-	chain.ServeHTTP(httptest.NewRecorder(), r)
-	assert.ErrorContains(t, refused, "is not a signed JWT")
+	}, o.Workspaces.ForControllers())
 }
 
 func TestProjectMaxBytes_InThousandthsOfAByte_IsRefused(t *testing.T) {
-	errs := parsed(t, "--project-max-bytes=512m").Workspaces.validate()
+	errs := parsed(t, "--project-max-bytes=512m").Workspaces.Validate()
 	require.Len(t, errs, 1)
 	assert.Regexp(t, "^--project-max-bytes is 512m, .*did you mean 512Mi", errs[0].Error())
 }

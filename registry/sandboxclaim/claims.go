@@ -92,7 +92,7 @@ func (c *Store) AllCached(ctx context.Context) (all []*v1alpha1.SandboxClaim, _ 
 func (c *Store) BySession(ctx context.Context, runtimeName, session,
 	version string) (*sandbox.SandboxClaimList, error) {
 	selector := fields.AndSelectors(
-		fields.OneTermEqualSelector(sessionField, session),
+		fields.OneTermEqualSelector(SessionField, session),
 		fields.OneTermEqualSelector("spec.agentRuntimeRef.name", runtimeName))
 	obj, err := c.Main.List(WithoutSubresource(ctx),
 		&internalversion.ListOptions{FieldSelector: selector, ResourceVersion: version})

@@ -21,6 +21,6 @@ func CopyStatus(versioned *v1alpha1.SandboxClaim, claim *sandbox.SandboxClaim) {
 	claim.Status = Internal(versioned).Status
 }
 
-func internalInfo(info *v1alpha1.SandboxInfo) *sandbox.SandboxInfo {
+func InternalInfo(info *v1alpha1.SandboxInfo) *sandbox.SandboxInfo {
 	return restutil.Convert(info, v1alpha1.Convert_v1alpha1_SandboxInfo_To_sandbox_SandboxInfo)
 }

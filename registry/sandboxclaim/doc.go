@@ -1,5 +1,5 @@
-// Package sandboxclaim is the registry of SandboxClaims. Most subresources have a file of their name, and acquire
-// has a package. They read and write through a Store (claims.go), and pkg/lifecycle decides what they do. Nothing here
+// Package sandboxclaim is the registry of SandboxClaims. Its subresources have packages below internal, which package
+// storage assembles. They read and write through a Store (claims.go), and lifecycle decides what they do. Nothing here
 // writes to the host cluster: the controllers create the sandboxes.
 //
 // There is no exec subresource, because the server would need pods/exec in every namespace, which amounts to

@@ -43,7 +43,7 @@ func (g *Grants) describe(ctx context.Context,
 	if s.Spec.Class.ToolServer == nil {
 		return nil, nil, NoToolServer(claim)
 	}
-	return infoOf(versioned, s), s, nil
+	return InfoOf(versioned, s), s, nil
 }
 
 // AddToken describes a Bound claim in an acquire's answer, and adds its token if the caller has a credential to put
@@ -54,7 +54,7 @@ func (g *Grants) AddToken(ctx context.Context, claim *sandbox.SandboxClaim,
 	if err != nil {
 		return err
 	}
-	answer.Info = internalInfo(info)
+	answer.Info = InternalInfo(info)
 	if credential := access.CallerOf(ctx).Credential; credential != "" {
 		grant := callertoken.GrantFor(claim.Namespace, callers.RuntimeOf(claim), info)
 		answer.Token = grant.Token(g.Seal(), callertoken.Holder{Credential: credential})
@@ -78,8 +78,8 @@ func (g *Grants) RenewalToken(ctx context.Context, claim *sandbox.SandboxClaim) 
 	return grant.Token(g.Seal(), holder)
 }
 
-// link returns a link for the user of the request.
-func (g *Grants) link(ctx context.Context, claim *sandbox.SandboxClaim,
+// Link returns a link for the user of the request.
+func (g *Grants) Link(ctx context.Context, claim *sandbox.SandboxClaim,
 	asked sandbox.PreviewLinkRequest) (*sandbox.PreviewLink, error) {
 	info, s, err := g.describe(ctx, claim)
 	if err != nil {

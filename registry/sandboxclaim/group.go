@@ -25,8 +25,8 @@ func isMember(claim sandbox.SandboxClaim) bool {
 	return claim.Spec.Settings != nil && claim.Spec.Settings.Group != nil && Usable(&claim) == nil
 }
 
-// withWholeGroup adds the other members to some claims of one session, if one of them is in a group.
-func (c *Store) withWholeGroup(ctx context.Context, some []sandbox.SandboxClaim) ([]sandbox.SandboxClaim, error) {
+// WithWholeGroup adds the other members to some claims of one session, if one of them is in a group.
+func (c *Store) WithWholeGroup(ctx context.Context, some []sandbox.SandboxClaim) ([]sandbox.SandboxClaim, error) {
 	i := slices.IndexFunc(some, isMember)
 	if i < 0 {
 		return some, nil
@@ -44,12 +44,12 @@ func (c *Store) withWholeGroup(ctx context.Context, some []sandbox.SandboxClaim)
 	return some, nil
 }
 
-// shareLifetime gives a claim's whole group the times that a touch has set on the claim.
-func (c *Store) shareLifetime(ctx context.Context, claim *sandbox.SandboxClaim, lifetime lifecycle.Lifetime) error {
+// ShareLifetime gives a claim's whole group the times that a touch has set on the claim.
+func (c *Store) ShareLifetime(ctx context.Context, claim *sandbox.SandboxClaim, lifetime lifecycle.Lifetime) error {
 	if lifetime == (lifecycle.Lifetime{}) || !isMember(*claim) {
 		return nil
 	}
-	members, err := c.withWholeGroup(ctx, []sandbox.SandboxClaim{*claim})
+	members, err := c.WithWholeGroup(ctx, []sandbox.SandboxClaim{*claim})
 	for i := range members {
 		if _, err := c.ChangeLifetime(ctx, &members[i], lifetime.Set); err != nil {
 			return err

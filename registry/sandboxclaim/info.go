@@ -12,14 +12,14 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 )
 
-// infoOf describes a claim to its caller. Its Sandbox may be nil.
-func infoOf(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) *v1alpha1.SandboxInfo {
+// InfoOf describes a claim to its caller. Its Sandbox may be nil.
+func InfoOf(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) *v1alpha1.SandboxInfo {
 	spec, status := &claim.Spec, &claim.Status
 	settings := lifecycle.CurrentSettings(claim)
 	settings.Metadata = nil // it can be large, and has a field of its own
 	info := &v1alpha1.SandboxInfo{
 		ClaimName: claim.Name, ClaimUID: claim.UID, SessionID: spec.SessionID, Handle: spec.Handle, Metadata: spec.Metadata,
-		CreatedAt: createdAt(claim), KeepUntil: status.KeepUntil, EndAt: status.EndAt, SuspendAtEnd: spec.SuspendAtEnd, AutoResume: spec.AutoResume,
+		CreatedAt: CreatedAt(claim), KeepUntil: status.KeepUntil, EndAt: status.EndAt, SuspendAtEnd: spec.SuspendAtEnd, AutoResume: spec.AutoResume,
 		Settings: &settings, RetainedUntil: status.RetainedUntil, LastLoss: status.LastLoss,
 	}
 	info.State, _ = lifecycle.StateOf(claim)
@@ -40,14 +40,14 @@ func infoOf(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) *v1alpha1.Sandbox
 		info.PreviewAddress = class.ToolServer.PreviewAddress
 	}
 	info.SuspendAtEnd = spec.SuspendAtEnd && lifecycle.CanSuspend(&s.Spec)
-	size := sizeOf(class)
+	size := SizeOf(class)
 	info.CPU = size.CPU
 	info.Memory = size.Memory
 	info.Disk = size.Disk
 	return info
 }
 
-func sizeOf(class *v1alpha1.SandboxClassSpec) v1alpha1.SandboxSize {
+func SizeOf(class *v1alpha1.SandboxClassSpec) v1alpha1.SandboxSize {
 	limits := sandboxpod.Limits(class)
 	return v1alpha1.SandboxSize{
 		CPU:    limitOf(limits, corev1.ResourceCPU),
@@ -56,7 +56,7 @@ func sizeOf(class *v1alpha1.SandboxClassSpec) v1alpha1.SandboxSize {
 	}
 }
 
-func createdAt(claim *v1alpha1.SandboxClaim) metav1.MicroTime {
+func CreatedAt(claim *v1alpha1.SandboxClaim) metav1.MicroTime {
 	return ptr.Deref(claim.Status.QueuedAt, metav1.MicroTime(claim.CreationTimestamp))
 }
 

@@ -8,18 +8,20 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apiserver/pkg/endpoints/request"
+	"k8s.io/utils/ptr"
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/delegation"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
 )
 
 // GetForUse is namedClaim for a claim whose AgentRuntime must still exist.
 func (c *Store) GetForUse(ctx context.Context, name string,
 	uid types.UID) (*sandbox.SandboxClaim, *omniav1alpha1.AgentRuntime, error) {
-	claim, owner, err := c.namedClaim(ctx, name, uid)
+	claim, owner, err := c.NamedClaim(ctx, name, uid)
 	switch {
 	case err != nil:
 		return nil, nil, err
@@ -32,9 +34,9 @@ func (c *Store) GetForUse(ctx context.Context, name string,
 	return claim, owner, nil
 }
 
-// namedClaim reads a claim and its AgentRuntime, for which the caller must be allowed to act. The runtime is nil if it
+// NamedClaim reads a claim and its AgentRuntime, for which the caller must be allowed to act. The runtime is nil if it
 // is gone. A caller who may not get claims gets the same error for a foreign claim as for one that does not exist.
-func (c *Store) namedClaim(ctx context.Context, name string,
+func (c *Store) NamedClaim(ctx context.Context, name string,
 	uid types.UID) (*sandbox.SandboxClaim, *omniav1alpha1.AgentRuntime, error) {
 	claim, err := c.Get(ctx, name)
 	if err != nil && !apierrors.IsNotFound(err) {
@@ -87,7 +89,7 @@ func Usable(claim *sandbox.SandboxClaim) error {
 // Awake is like Usable, and also refuses a suspended sandbox, whose caller would otherwise go on dialling an address where
 // nothing answers.
 func Awake(claim *sandbox.SandboxClaim) error {
-	if isSuspended(claim) {
+	if IsSuspended(claim) {
 		return apierrors.NewConflict(sandbox.Resource("sandboxclaims"), claim.Name,
 			errors.New("the sandbox is suspended: acquire again to resume it"))
 	}
@@ -105,4 +107,12 @@ func CheckBound(claim *sandbox.SandboxClaim) error {
 			claim.Name, claim.Status.Phase, ready.Reason, ready.Message)
 	}
 	return nil
+}
+
+// IsOf says whether an enrolment is for this user's own session, or else whether the user has asked for it.
+func IsOf(claim *sandbox.SandboxClaim, user delegation.SignedIn) bool {
+	if subject := claim.Spec.Enrolment.Subject; subject != "" {
+		return subject == user.Subject
+	}
+	return ptr.Deref(claim.Spec.RequestedBy, sandbox.RequestedBy{}).Subject == user.Pseudonym
 }

@@ -33,6 +33,6 @@ func TestSandboxReader_ReadsEtcd_OnlyIfTheCacheLacksAReusedPodsClaim(t *testing.
 		reader := SandboxReader{Cached: finder("cached", tt.cachedRef), Stored: finder("stored", this)}
 		s, err := reader.Of(t.Context(), claim)
 		require.NoError(t, err, name)
-		assert.Equal(t, tt.wantImage, infoOf(claim, s).Image, name)
+		assert.Equal(t, tt.wantImage, InfoOf(claim, s).Image, name)
 	}
 }

@@ -78,12 +78,12 @@ func PodAddresses(ctx context.Context, find PodFinder,
 	versioned := Versioned(claim)
 	if err != nil || !s.IsFor(versioned) || !sandboxpod.Serves(s, pod) ||
 		podstate.DisruptionPending(versioned, s, pod) {
-		return nil, nil, podNotReady(claim)
+		return nil, nil, PodNotReady(claim)
 	}
 	return s, hostobjects.Addresses(s, pod.Status.PodIP), nil
 }
 
-func podNotReady(claim *sandbox.SandboxClaim) error {
+func PodNotReady(claim *sandbox.SandboxClaim) error {
 	return refusal.New(v1alpha1.StatusReasonNotBound, claim.Name,
 		"the pod of claim %s is no longer ready; acquire it and wait", claim.Name)
 }

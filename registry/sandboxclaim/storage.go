@@ -55,10 +55,10 @@ func NewStore(cfg Config) (*Store, error) {
 	store, err := kind.NewStore(rules, tableConvertor{}, generic.StoreOptions{
 		RESTOptions: cfg.RESTOptions,
 		AttrFunc:    sharing.Attributes(getAttrs),
-		TriggerFunc: storage.IndexerFuncs{sessionField: sessionOf},
+		TriggerFunc: storage.IndexerFuncs{SessionField: sessionOf},
 		Indexers: &cache.Indexers{
-			storage.FieldIndex(sessionField): indexBy(func(c *sandbox.SandboxClaim) string { return c.Spec.SessionID }),
-			storage.FieldIndex(uidField):     indexBy(func(c *sandbox.SandboxClaim) string { return string(c.UID) }),
+			storage.FieldIndex(SessionField): indexBy(func(c *sandbox.SandboxClaim) string { return c.Spec.SessionID }),
+			storage.FieldIndex(UidField):     indexBy(func(c *sandbox.SandboxClaim) string { return string(c.UID) }),
 		},
 	})
 	if err != nil {

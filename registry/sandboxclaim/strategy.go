@@ -176,16 +176,16 @@ func getAttrs(obj runtime.Object) (labels.Set, fields.Set, error) {
 	}
 	set := generic.ObjectMetaFieldsSet(&claim.ObjectMeta, true)
 	set["spec.agentRuntimeRef.name"] = callers.RuntimeOf(claim)
-	set[sessionField] = claim.Spec.SessionID
+	set[SessionField] = claim.Spec.SessionID
 	set["spec.handle"] = claim.Spec.Handle
 	set["status.phase"] = string(claim.Status.Phase)
-	set[uidField] = string(claim.UID)
+	set[UidField] = string(claim.UID)
 	return claim.Labels, set, nil
 }
 
 // The watch cache indexes these fields, so that a session's claims, or the claim of a preview or of an E2B sandbox's
 // ID, are found without reading all claims. Clients cannot select by the UID.
-const sessionField, uidField = "spec.sessionID", "metadata.uid"
+const SessionField, UidField = "spec.sessionID", "metadata.uid"
 
 func indexBy(value func(*sandbox.SandboxClaim) string) cache.IndexFunc {
 	return func(obj any) ([]string, error) {
@@ -198,5 +198,5 @@ func indexBy(value func(*sandbox.SandboxClaim) string) cache.IndexFunc {
 }
 
 func predicate(label labels.Selector, field fields.Selector) storage.SelectionPredicate {
-	return storage.SelectionPredicate{Label: label, Field: field, GetAttrs: getAttrs, IndexFields: []string{uidField, sessionField}}
+	return storage.SelectionPredicate{Label: label, Field: field, GetAttrs: getAttrs, IndexFields: []string{UidField, SessionField}}
 }

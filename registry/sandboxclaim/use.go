@@ -59,15 +59,15 @@ func (c *Store) MarkUsed(claim *sandbox.SandboxClaim) {
 	claim.Status.ReleaseAt, claim.Status.ReleasedAt = nil, nil
 }
 
-func lastDisruption(claim *sandbox.SandboxClaim) *sandbox.Disruption {
+func LastDisruption(claim *sandbox.SandboxClaim) *sandbox.Disruption {
 	return claim.Status.LastDisruption
 }
 
-func lastLoss(claim *sandbox.SandboxClaim) *sandbox.Disruption { return claim.Status.LastLoss }
+func LastLoss(claim *sandbox.SandboxClaim) *sandbox.Disruption { return claim.Status.LastLoss }
 
-// markReported records that a caller was told of the disruption in a field, if that is still the one of this time. at
+// MarkReported records that a caller was told of the disruption in a field, if that is still the one of this time. at
 // may be nil.
-func (c *Store) markReported(ctx context.Context, claim *sandbox.SandboxClaim,
+func (c *Store) MarkReported(ctx context.Context, claim *sandbox.SandboxClaim,
 	field func(*sandbox.SandboxClaim) *sandbox.Disruption, at *metav1.MicroTime) (*sandbox.SandboxClaim, error) {
 	due := func(claim *sandbox.SandboxClaim) bool {
 		last := (*v1alpha1.Disruption)(field(claim))
@@ -83,4 +83,9 @@ func (c *Store) markReported(ctx context.Context, claim *sandbox.SandboxClaim,
 		field(fresh).Reported = true
 		return true, nil
 	})
+}
+
+// TouchInterval is how often long work touches its claim.
+func TouchInterval(idleTimeout time.Duration) time.Duration {
+	return max(min(30*time.Second, idleTimeout/4), time.Second)
 }

@@ -10,10 +10,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/serializer"
 
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/install"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/keys"
-	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver"
 )
 
 // dropped are the fields that today's types no longer have, by fixture and resource. They described a sandbox's Deployment, and are listed in
@@ -45,7 +46,9 @@ func leaves(t *testing.T, text []byte) map[string]any {
 }
 
 func TestStoredObjects_DecodedAndEncodedAgain_KeepEveryField(t *testing.T) {
-	codec := apiserver.Codecs.LegacyCodec(v1alpha1.SchemeGroupVersion)
+	scheme := runtime.NewScheme()
+	install.Install(scheme)
+	codec := serializer.NewCodecFactory(scheme).LegacyCodec(v1alpha1.SchemeGroupVersion)
 	for _, f := range fixtures(t) {
 		for key, value := range f.etcd {
 			t.Run(f.name+"/"+key, func(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/delegation"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
-	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim/internal/enrol"
 )
 
 // enrolWorld has the Connections shared, own (which is perUser) and tracker, and the classes browser-enrol and shell.
@@ -45,8 +45,8 @@ func (w *world) person(name string) context.Context {
 	return request.WithUser(w.agent(), &user.DefaultInfo{Name: name})
 }
 
-// enrol does not wait, unless the spec says so.
-func enrol(w *world, ctx context.Context, name string,
+// enrolAs does not wait, unless the spec says so.
+func enrolAs(w *world, ctx context.Context, name string,
 	spec sandbox.SandboxEnrolSpec) (sandbox.SandboxEnrolStatus, error) {
 	body := &sandbox.SandboxEnrol{Spec: spec}
 	body.Spec.WaitSeconds = ptr.To(ptr.Deref(spec.WaitSeconds, 0))
@@ -76,20 +76,20 @@ func TestEnrol_IsRefused(t *testing.T) {
 		{422, "EnrolmentNotConfigured", "SandboxClass gone"}:    class("gone"),
 		{422, "ClassNotInteractive", "class shell"}:             class("shell"),
 	} {
-		_, err := enrol(w, w.person("ann"), anyClaim, spec)
+		_, err := enrolAs(w, w.person("ann"), anyClaim, spec)
 		want.require(t, err)
 	}
-	_, err := enrol(w, w.agent(), anyClaim, toOwn)
+	_, err := enrolAs(w, w.agent(), anyClaim, toOwn)
 	refused{403, "UserNotVerified", "call as the person"}.require(t, err)
-	_, err = enrol(w, w.person("ann"), sandboxclaim.EnrolmentName("own", delegation.Pseudonym("bob")), toOwn)
+	_, err = enrolAs(w, w.person("ann"), enrol.EnrolmentName("own", delegation.Pseudonym("bob")), toOwn)
 	refused{400, "BadRequest", "is not your enrolment"}.require(t, err)
-	_, err = enrol(w, w.person("ann"), sandboxclaim.EnrolmentName("own", delegation.Pseudonym("ann")), toOwn)
+	_, err = enrolAs(w, w.person("ann"), enrol.EnrolmentName("own", delegation.Pseudonym("ann")), toOwn)
 	refused{404, "NotFound", "not found"}.require(t, err)
 }
 
 func TestEnrol_ASharedSession_HasOneEnrolmentAtATime(t *testing.T) {
 	w := enrolWorld(t)
-	anns, err := enrol(w, w.person("ann"), anyClaim, toShared)
+	anns, err := enrolAs(w, w.person("ann"), anyClaim, toShared)
 	require.NoError(t, err)
 	assert.True(t, anns.Created)
 	assert.WithinDuration(t, began.Add(5*time.Minute), anns.ExpiresAt.Time, 0)
@@ -97,19 +97,19 @@ func TestEnrol_ASharedSession_HasOneEnrolmentAtATime(t *testing.T) {
 	assert.Equal(t, &sandbox.RequestedBy{Subject: delegation.Pseudonym("ann")}, claim.Spec.RequestedBy)
 	assert.Equal(t, []sandbox.ConnectionBinding{{Role: "site", Connection: "shared"}}, claim.Spec.Connections)
 	for _, spec := range []sandbox.SandboxEnrolSpec{toShared, cancelShared} {
-		_, err = enrol(w, w.person("bob"), anyClaim, spec)
+		_, err = enrolAs(w, w.person("bob"), anyClaim, spec)
 		refused{409, "EnrolmentInProgress", delegation.Pseudonym("ann") + " is currently signing in to Connection shared, until 2026-01-02T03:26:05Z"}.require(t, err)
 	}
 
 	w.becomes(claim.Name, sandbox.PhaseCompleted, v1alpha1.ReasonSessionStored, "")
-	again, err := enrol(w, w.person("ann"), anyClaim, toShared)
+	again, err := enrolAs(w, w.person("ann"), anyClaim, toShared)
 	require.NoError(t, err)
 	assert.Equal(t, sandbox.PhaseCompleted, again.Phase)
-	bobs, err := enrol(w, w.person("bob"), anyClaim, toShared)
+	bobs, err := enrolAs(w, w.person("bob"), anyClaim, toShared)
 	require.NoError(t, err)
 	assert.True(t, bobs.Created, "one that has ended is in nobody's way")
 	for range 2 {
-		_, err = enrol(w, w.person("bob"), anyClaim, cancelShared)
+		_, err = enrolAs(w, w.person("bob"), anyClaim, cancelShared)
 		require.NoError(t, err)
 		assert.True(t, w.isGone(claim.Name))
 	}
@@ -117,12 +117,12 @@ func TestEnrol_ASharedSession_HasOneEnrolmentAtATime(t *testing.T) {
 
 func TestEnrol_WaitsUntilItsViewAnswers_WhichOnlyItsPersonSees(t *testing.T) {
 	w := enrolWorld(t)
-	bobs, err := enrol(w, w.person("bob"), anyClaim, toOwn)
+	bobs, err := enrolAs(w, w.person("bob"), anyClaim, toOwn)
 	require.NoError(t, err)
-	name, answered := sandboxclaim.EnrolmentName("own", delegation.Pseudonym("ann")), make(chan sandbox.SandboxEnrolStatus)
+	name, answered := enrol.EnrolmentName("own", delegation.Pseudonym("ann")), make(chan sandbox.SandboxEnrolStatus)
 	assert.NotEqual(t, name, bobs.ClaimName)
 	go func() {
-		status, err := enrol(w, w.person("ann"), anyClaim,
+		status, err := enrolAs(w, w.person("ann"), anyClaim,
 			sandbox.SandboxEnrolSpec{Connection: "own", WaitSeconds: ptr.To[int32](25)})
 		assert.NoError(t, err)
 		answered <- status

@@ -30,6 +30,13 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxbuild"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim/internal/acquire"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim/internal/enrol"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim/internal/hosts"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim/internal/promote"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim/internal/proxy"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim/internal/release"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim/internal/search"
+	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim/internal/touch"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxsnapshot"
 )
 
@@ -75,16 +82,16 @@ type Storage struct {
 	Claims  *sandboxclaim.REST
 	Status  *restutil.StatusREST
 	Acquire *acquire.REST
-	Enrol   *sandboxclaim.EnrolREST
-	Touch   *sandboxclaim.TouchREST
-	Release *sandboxclaim.ReleaseREST
+	Enrol   *enrol.REST
+	Touch   *touch.REST
+	Release *release.REST
 	Sync    *projectversion.PromoteREST
 	Propose *projectversion.PromoteREST
 	Outcome *projectversion.OutcomeREST
-	Proxy   *sandboxclaim.ProxyREST
-	Search  *sandboxclaim.SearchREST
-	Preview *sandboxclaim.PreviewREST
-	Hosts   *sandboxclaim.HostsREST
+	Proxy   *proxy.REST
+	Search  *search.REST
+	Preview *touch.PreviewREST
+	Hosts   *hosts.REST
 	Waiters *sandboxclaim.Waiters // must run while the server serves
 
 	TakeSnapshot    *sandboxsnapshot.TakeREST
@@ -123,8 +130,8 @@ func withSubresources(store *sandboxclaim.Store, cfg Config) *Storage {
 		Variables: sandboxclaim.NewVariables(cfg.Keys, cfg.Pods, cfg.SendVariables),
 		Grants:    &sandboxclaim.Grants{Sandboxes: sandboxes, Keys: cfg.Keys, Clock: cfg.Clock, Previews: cfg.PreviewDomain},
 	}
-	touch := sandboxclaim.NewTouchREST(shared)
-	sync, propose := sandboxclaim.NewSyncREST(shared)
+	touches := touch.NewREST(shared)
+	sync, propose := promote.NewREST(shared)
 	return &Storage{
 		Claims: &sandboxclaim.REST{Store: store.Main},
 		Status: &restutil.StatusREST{Store: store.Status},
@@ -132,16 +139,16 @@ func withSubresources(store *sandboxclaim.Store, cfg Config) *Storage {
 			Namespaces: cfg.Namespaces, Sessions: cfg.Sessions, Free: cfg.Free, Pools: cfg.Pools,
 			Snapshots: cfg.Snapshots, VolumeClaims: cfg.VolumeClaims, Reauthorize: cfg.Reauthorize,
 		}),
-		Enrol:   sandboxclaim.NewEnrolREST(shared, cfg.EnrolmentClass),
-		Touch:   touch,
-		Release: sandboxclaim.NewReleaseREST(shared),
+		Enrol:   enrol.NewREST(shared, cfg.EnrolmentClass),
+		Touch:   touches,
+		Release: release.NewREST(shared),
 		Sync:    sync,
 		Propose: propose,
 		Outcome: cfg.Workspaces.Versions.Outcome(store.Callers.MayActFor),
-		Proxy:   sandboxclaim.NewProxyREST(shared),
-		Search:  sandboxclaim.NewSearchREST(shared),
-		Preview: sandboxclaim.NewPreviewREST(touch),
-		Hosts:   sandboxclaim.NewHostsREST(shared),
+		Proxy:   proxy.NewREST(shared),
+		Search:  search.NewREST(shared),
+		Preview: touch.NewPreviewREST(touches),
+		Hosts:   hosts.NewREST(shared),
 		Waiters: store.Waiters,
 
 		TakeSnapshot:    sandboxsnapshot.NewTakeREST(shared, cfg.Snapshots),
