@@ -9,12 +9,16 @@ import (
 	"slices"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/dirfd"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/faults"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/manifestfile"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/relpath"
 )
 
 var (
-	errProposalGone = refuse(task.ReasonFilesGone,
+	errProposalGone = faults.Refuse(task.ReasonFilesGone,
 		"the proposal's files are no longer on the workspace volume: reject it, or restore them from a backup")
-	errReviewOutdated = refuse(task.ReasonPlanChanged,
+	errReviewOutdated = faults.Refuse(task.ReasonPlanChanged,
 		"the result is not the one that was reviewed, so nothing was changed: review the proposal again")
 	errLeftOut = errors.New(task.NoteLeftOut)
 )
@@ -24,7 +28,7 @@ func (p *planner) openProposal() (err error) {
 	if p.proposal, err = p.readProposal(p.Proposal, p.base); err != nil {
 		return err
 	}
-	if p.source, err = p.volume.open(p.Content, p.sourcePath()); isAbsent(err) {
+	if p.source, err = p.volume.Open(p.Content, p.sourcePath()); faults.IsAbsent(err) {
 		return errProposalGone
 	} else if err != nil {
 		return err
@@ -36,11 +40,6 @@ func (p *planner) openProposal() (err error) {
 	return p.selectChanges()
 }
 
-// changesFile reports whether a proposal adds, changes or removes a file or a link at this path.
-func (m *manifest) changesFile(at string) bool {
-	return m.proposed[at] != nil && (m.proposed[at].isLeaf() || m.get(at).isLeaf())
-}
-
 // selectChanges applies Paths and Exclude. It is strict, because what it does not select is declined for good.
 func (p *planner) selectChanges() error {
 	used := map[string]bool{}
@@ -49,48 +48,48 @@ func (p *planner) selectChanges() error {
 	}
 	p.selected = map[string]bool{}
 	anyFile := false
-	for at := range p.base.proposed {
+	for at := range p.base.Proposed {
 		named := len(p.Paths) == 0
-		for above := range upwards(at) {
-			if _, given := used[above]; given && (above == at || !p.base.changesFile(above)) {
+		for above := range relpath.Upwards(at) {
+			if _, given := used[above]; given && (above == at || !p.base.ChangesFile(above)) {
 				used[above] = true
 				named = true
 			}
 		}
-		if named && !isExcluded(at, p.Exclude) {
+		if named && !relpath.IsExcluded(at, p.Exclude) {
 			addWithParents(p.selected, at)
-			anyFile = anyFile || p.base.changesFile(at)
-		} else if p.base.changesFile(at) {
+			anyFile = anyFile || p.base.ChangesFile(at)
+		} else if p.base.ChangesFile(at) {
 			p.skipped[at] = errLeftOut
 		}
 	}
 	for _, at := range p.Paths {
 		if !used[at] {
-			return refuse(task.ReasonInvalidPaths, "the proposal does not change %s: name paths that its review lists",
-				quote(at))
+			return faults.Refuse(task.ReasonInvalidPaths, "the proposal does not change %s: name paths that its review lists",
+				relpath.Quote(at))
 		}
 	}
-	changed := slices.Collect(maps.Keys(p.base.proposed))
+	changed := slices.Collect(maps.Keys(p.base.Proposed))
 	for _, pattern := range p.Exclude {
-		if !slices.ContainsFunc(changed, func(at string) bool { return isExcluded(at, []string{pattern}) }) {
-			return refuse(task.ReasonInvalidPaths,
-				"the proposal does not change %s: exclude paths that its review lists", quote(pattern))
+		if !slices.ContainsFunc(changed, func(at string) bool { return relpath.IsExcluded(at, []string{pattern}) }) {
+			return faults.Refuse(task.ReasonInvalidPaths,
+				"the proposal does not change %s: exclude paths that its review lists", relpath.Quote(pattern))
 		}
 	}
 	for _, at := range slices.Sorted(maps.Keys(p.skipped)) {
 		if p.selected[at] {
-			return refuse(task.ReasonInvalidPaths,
-				"the changes below %s depend on the change to that path: name it too", quote(at))
+			return faults.Refuse(task.ReasonInvalidPaths,
+				"the changes below %s depend on the change to that path: name it too", relpath.Quote(at))
 		}
 	}
 	if !anyFile {
-		return refuse(task.ReasonInvalidPaths, "none of the proposal's files is selected: reject it instead")
+		return faults.Refuse(task.ReasonInvalidPaths, "none of the proposal's files is selected: reject it instead")
 	}
 	return nil
 }
 
 func addWithParents(set map[string]bool, at string) {
-	for above := range upwards(at) {
+	for above := range relpath.Upwards(at) {
 		set[above] = true
 	}
 }
@@ -104,19 +103,19 @@ type shownChange struct {
 // recordReview notes which changes a digest stands for. Without the note, an approval must have exactly that digest. So
 // a failure to write it, as on a full volume, does not fail the review.
 func (p *promotion) recordReview(shown *plan) {
-	home, err := p.volume.open(p.Content, homeOf(p.Proposal))
+	home, err := p.volume.Open(p.Content, homeOf(p.Proposal))
 	if err != nil {
 		return
 	}
-	defer home.close()
-	reviews, err := home.ensure(reviewsDir)
+	defer home.Close()
+	reviews, err := home.Ensure(reviewsDir)
 	if err != nil {
 		return
 	}
-	defer reviews.close()
-	_ = writeLines(reviews, shown.Digest, shown.Digest, func(lines *json.Encoder) error {
+	defer reviews.Close()
+	_ = manifestfile.WriteLines(reviews, shown.Digest, shown.Digest, func(lines *json.Encoder) error {
 		for _, s := range shown.steps {
-			if err := lines.Encode(shownChange{Path: s.Path, Sum: checksum(s.fingerprint())}); err != nil {
+			if err := lines.Encode(shownChange{Path: s.Path, Sum: dirfd.Checksum(s.fingerprint())}); err != nil {
 				return err
 			}
 		}
@@ -133,22 +132,22 @@ func (p *promotion) checkExpected(planned *plan) error {
 	case p.Proposal == "":
 		return errPlanChanged
 	}
-	reviews, err := p.volume.open(p.Content, path.Join(homeOf(p.Proposal), reviewsDir))
+	reviews, err := p.volume.Open(p.Content, path.Join(homeOf(p.Proposal), reviewsDir))
 	if err != nil {
 		return errReviewOutdated
 	}
-	defer reviews.close()
+	defer reviews.Close()
 	shown := map[string]string{}
-	if err := readLines(reviews, p.Expect, new(string), func(c *shownChange) { shown[c.Path] = c.Sum }); err != nil {
+	if err := manifestfile.ReadLines(reviews, p.Expect, new(string), func(c *shownChange) { shown[c.Path] = c.Sum }); err != nil {
 		return errReviewOutdated
 	}
 	for _, s := range planned.steps {
-		if s.action() != "" && shown[s.Path] != checksum(s.fingerprint()) {
+		if s.action() != "" && shown[s.Path] != dirfd.Checksum(s.fingerprint()) {
 			return errReviewOutdated
 		}
 	}
 	for at, cause := range planned.skipped {
-		if shown[at] != "" && !is(cause, errLeftOut) { // It would be declined although it was approved.
+		if shown[at] != "" && !faults.Is(cause, errLeftOut) { // It would be declined although it was approved.
 			return errReviewOutdated
 		}
 	}
@@ -156,29 +155,29 @@ func (p *promotion) checkExpected(planned *plan) error {
 }
 
 // planRejection returns a plan without steps. It needs neither the project nor the proposal's files.
-func (p *promotion) planRejection() (*plan, *manifest, error) {
-	proposal := newManifest()
+func (p *promotion) planRejection() (*plan, *manifestfile.Manifest, error) {
+	proposal := manifestfile.New()
 	header, err := p.readProposal(p.Proposal, proposal)
 	planned := &plan{Project: p.Project, Number: p.Number, Directory: header.Directory, BaseRevision: header.Revision}
-	return planned, proposal, ignore(err, errProposalGone)
+	return planned, proposal, faults.Ignore(err, errProposalGone)
 }
 
 // decidedManifest returns the next manifest of the directory that a proposal came from. The changes that the plan makes
 // become its base, and the others are recorded as declined.
-func (p *promotion) decidedManifest(planned *plan, proposal *manifest) (*manifest, error) {
-	next := newManifest()
+func (p *promotion) decidedManifest(planned *plan, proposal *manifestfile.Manifest) (*manifestfile.Manifest, error) {
+	next := manifestfile.New()
 	if err := p.readManifestOf(planned.Directory, next); err != nil {
 		return nil, err
 	}
-	for at, proposed := range proposal.proposed {
-		if !proposal.get(at).equals(*proposed) {
-			next.proposed[at] = proposed
+	for at, proposed := range proposal.Proposed {
+		if !proposal.Get(at).Equals(*proposed) {
+			next.Proposed[at] = proposed
 			continue
 		}
 		accepted := *proposed
-		accepted.Verified = unverified // The agent may have changed the file since.
-		next.set(at, accepted)
-		delete(next.proposed, at)
+		accepted.Verified = dirfd.Unverified // The agent may have changed the file since.
+		next.Set(at, accepted)
+		delete(next.Proposed, at)
 	}
 	next.Project = p.Project
 	next.Revision = rand.Text()

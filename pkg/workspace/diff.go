@@ -10,31 +10,34 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/diff"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/dirfd"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/faults"
 	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/gitpatch"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/relpath"
 )
 
 // differ reads both sides of a plan's steps.
 type differ struct {
-	project, source cursor
-	reader          reader
+	project, source dirfd.Cursor
+	reader          dirfd.Reader
 	budget          diff.Budget
 }
 
 // diff describes a plan that was just made. It shows only content that has the checksums from which the plan's digest was computed.
 func (p *promotion) diff(ctx context.Context, planned *plan) (*diff.Diff, error) {
-	project, err := p.volume.open(p.Content, p.Project)
-	if err != nil && !isMissing(err) {
+	project, err := p.volume.Open(p.Content, p.Project)
+	if err != nil && !faults.IsMissing(err) {
 		return nil, err
 	}
-	defer project.close()
-	source, err := p.volume.open(p.Content, p.sourcePath())
+	defer project.Close()
+	source, err := p.volume.Open(p.Content, p.sourcePath())
 	if err != nil {
 		return nil, err
 	}
-	defer source.close()
-	d := &differ{project: cursor{root: project}, source: cursor{root: source}}
-	defer d.project.close()
-	defer d.source.close()
+	defer source.Close()
+	d := &differ{project: dirfd.Cursor{Root: project}, source: dirfd.Cursor{Root: source}}
+	defer d.project.Close()
+	defer d.source.Close()
 
 	steps := listedSteps(planned)
 	listed := steps[:min(len(steps), diff.MaxFiles)]
@@ -71,7 +74,7 @@ func (d *differ) patch(ctx context.Context, steps []*step) (patch []byte, omitte
 		}
 		before, after, omitted := d.sides(ctx, s)
 		if omitted != "" {
-			return nil, quote(s.Path) + ": " + omitted
+			return nil, relpath.Quote(s.Path) + ": " + omitted
 		}
 		if err := gitpatch.Write(&out, s.Path, blobOf(s.Before, before), blobOf(s.After, after)); err != nil {
 			return nil, err.Error()
@@ -83,13 +86,13 @@ func (d *differ) patch(ctx context.Context, steps []*step) (patch []byte, omitte
 	return out.Bytes(), ""
 }
 
-func blobOf(s state, content string) gitpatch.Blob {
+func blobOf(s dirfd.State, content string) gitpatch.Blob {
 	switch {
-	case s.Kind == kindLink:
+	case s.Kind == dirfd.KindLink:
 		return gitpatch.Blob{Mode: gitpatch.Link, Content: []byte(strings.TrimSuffix(content, "\n"))}
-	case s.executable():
+	case s.Executable():
 		return gitpatch.Blob{Mode: gitpatch.Executable, Content: []byte(content)}
-	case s.Kind == kindFile:
+	case s.Kind == dirfd.KindFile:
 		return gitpatch.Blob{Mode: gitpatch.Regular, Content: []byte(content)}
 	}
 	return gitpatch.Blob{}
@@ -125,7 +128,7 @@ func (d *differ) describe(ctx context.Context, s *step) diff.File {
 	file := diff.File{Path: s.Path, Action: s.action(), Note: s.remarks()}
 	if file.Action == "" {
 		file.Action, file.Note = task.ActionAdded, "it is an empty directory"
-		if s.After.Kind == kindNone {
+		if s.After.Kind == dirfd.KindNone {
 			file.Action = task.ActionRemoved
 		}
 		return file
@@ -167,24 +170,24 @@ func (d *differ) sides(ctx context.Context, s *step) (before, after, omitted str
 }
 
 // content returns a file's bytes or a link's target. It fails with errChanging unless they are what the plan saw.
-func (d *differ) content(ctx context.Context, tree *cursor, at string, planned state) (string, error) {
-	if !planned.isLeaf() {
+func (d *differ) content(ctx context.Context, tree *dirfd.Cursor, at string, planned dirfd.State) (string, error) {
+	if !planned.IsLeaf() {
 		return "", nil
 	}
-	n, err := tree.find(at)
+	n, err := tree.Find(at)
 	if err != nil {
 		return "", err
 	}
 	if n.Kind != planned.Kind || n.Size != planned.Size {
-		return "", errChanging
+		return "", dirfd.ErrChanging
 	}
-	content := []byte(n.target + "\n")
-	if n.Kind != kindLink {
-		content, err = d.reader.content(ctx, &n)
+	content := []byte(n.Target + "\n")
+	if n.Kind != dirfd.KindLink {
+		content, err = d.reader.Content(ctx, &n)
 	}
 	// The project's side of a conflict may have no checksum. No promotion replaces it.
-	if err == nil && n.Sum != planned.Sum && (planned.Sum != "" || !n.sameVersion(planned)) {
-		return "", errChanging
+	if err == nil && n.Sum != planned.Sum && (planned.Sum != "" || !n.SameVersion(planned)) {
+		return "", dirfd.ErrChanging
 	}
 	return string(content), err
 }
@@ -195,14 +198,14 @@ func (s *step) remarks() string {
 	if note := s.note(); note != "" {
 		remarks = append(remarks, note)
 	}
-	if s.After.Kind == kindLink {
+	if s.After.Kind == dirfd.KindLink {
 		remarks = append(remarks, "it is a symbolic link")
-	} else if s.Before.Kind == kindLink {
+	} else if s.Before.Kind == dirfd.KindLink {
 		remarks = append(remarks, "it was a symbolic link")
 	}
-	if s.After.executable() && !s.Before.executable() {
+	if s.After.Executable() && !s.Before.Executable() {
 		remarks = append(remarks, "it becomes executable")
-	} else if s.After.Kind == kindFile && s.Before.executable() && !s.After.executable() {
+	} else if s.After.Kind == dirfd.KindFile && s.Before.Executable() && !s.After.Executable() {
 		remarks = append(remarks, "it is no longer executable")
 	}
 	return strings.Join(remarks, "; ")

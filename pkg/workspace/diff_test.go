@@ -9,6 +9,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/diff"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/dirfd"
 )
 
 func (f *fixture) diff(t task.Promote) *diff.Diff {
@@ -58,8 +59,8 @@ func TestDiff_AFileChangesAfterThePlan_ItsContentIsNotShown(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t).copied("echo old >a; echo out >$OUT/a")
 			f.sh(f.work, "echo new >a")
-			p := &promotion{Promote: f.next(task.Promote{Preview: true}), volume: volume(f.volume), home: noDir}
-			planned, _, err := p.makePlan(t.Context(), noDir, 0)
+			p := &promotion{Promote: f.next(task.Promote{Preview: true}), volume: dirfd.Volume(f.volume), home: dirfd.NoDir}
+			planned, _, err := p.makePlan(t.Context(), dirfd.NoDir, 0)
 			require.NoError(t, err)
 			f.sh(f.work, script)
 			got, err := p.diff(t.Context(), planned)

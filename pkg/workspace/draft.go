@@ -6,6 +6,9 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/dirfd"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/faults"
 )
 
 // A project is copied into a draft beside the manifests, and the finished copy takes the place of the empty directory. So prepare never
@@ -26,15 +29,15 @@ func draftOf(name string) string { return "." + name }
 
 // draft holds the attempts to copy a project into one directory.
 type draft struct {
-	dir
-	manifests dir
+	dirfd.Dir
+	manifests dirfd.Dir
 	name      string // of the directory, and of its manifest
 }
 
 // settleAll ends all attempts except the one whose ID is given.
 func (d draft) settleAll(ctx context.Context, except string) error {
 	ids := map[string]bool{}
-	err := d.each(ctx, func(name string) error {
+	err := d.Each(ctx, func(name string) error {
 		for _, prefix := range []string{draftPartial, draftFiles, draftManifest, draftDiscarded} {
 			if id, found := strings.CutPrefix(name, prefix); found && id != except {
 				ids[id] = true
@@ -52,45 +55,45 @@ func (d draft) settleAll(ctx context.Context, except string) error {
 
 // settle discards a copy that has not reached its place, and installs the manifest of one that has. The attempt may still be running.
 func (d draft) settle(ctx context.Context, id string) error {
-	if err := d.unlink(draftPartial + id); err != nil {
+	if err := d.Unlink(draftPartial + id); err != nil {
 		return err
 	}
 	// This rename or the one that places the files succeeds, and never both.
-	if err := d.rename(draftFiles+id, d.dir, draftDiscarded+id); ignore(err, unix.ENOENT) != nil {
+	if err := d.Rename(draftFiles+id, d.Dir, draftDiscarded+id); faults.Ignore(err, unix.ENOENT) != nil {
 		return err
 	}
-	if discarded, err := d.has(draftDiscarded + id); err != nil {
+	if discarded, err := d.Has(draftDiscarded + id); err != nil {
 		return err
 	} else if !discarded {
-		return ignore(d.rename(draftManifest+id, d.manifests, d.name), unix.ENOENT)
+		return faults.Ignore(d.Rename(draftManifest+id, d.manifests, d.name), unix.ENOENT)
 	}
-	if err := cmp.Or(d.unlink(draftManifest+id), d.unlink(textsFile+id)); err != nil {
+	if err := cmp.Or(d.Unlink(draftManifest+id), d.Unlink(textsFile+id)); err != nil {
 		return err
 	}
 	// If the attempt still writes there, it removes the rest itself.
-	return ignore(d.removeAll(ctx, draftDiscarded+id), unix.ENOENT, unix.ENOTEMPTY, unix.EEXIST)
+	return faults.Ignore(d.RemoveAll(ctx, draftDiscarded+id), unix.ENOENT, unix.ENOTEMPTY, unix.EEXIST)
 }
 
 // place moves an attempt's copy to the empty directory. It fails with ENOENT if the attempt was stopped.
-func (d draft) place(id string, parent dir) error {
-	err := d.rename(draftFiles+id, parent, d.name)
-	if err != nil && !isMissing(err) { // Some file systems do not let a rename replace an empty directory.
-		if err := parent.rmdir(d.name); err != nil {
-			return ignore(err, unix.ENOTEMPTY, unix.EEXIST) // Somebody has begun to work in it.
+func (d draft) place(id string, parent dirfd.Dir) error {
+	err := d.Rename(draftFiles+id, parent, d.name)
+	if err != nil && !faults.IsMissing(err) { // Some file systems do not let a rename replace an empty directory.
+		if err := parent.Rmdir(d.name); err != nil {
+			return faults.Ignore(err, unix.ENOTEMPTY, unix.EEXIST) // Somebody has begun to work in it.
 		}
-		err = d.rename(draftFiles+id, parent, d.name)
+		err = d.Rename(draftFiles+id, parent, d.name)
 	}
 	if err != nil {
 		return err
 	}
-	return parent.flush(".")
+	return parent.Flush(".")
 }
 
 // removeDraftManifests keeps a draft that is half removed from looking like one whose files are in place.
-func removeDraftManifests(ctx context.Context, d dir) error {
-	return d.each(ctx, func(name string) error {
+func removeDraftManifests(ctx context.Context, d dirfd.Dir) error {
+	return d.Each(ctx, func(name string) error {
 		if strings.HasPrefix(name, draftManifest) {
-			return d.unlink(name)
+			return d.Unlink(name)
 		}
 		return nil
 	})

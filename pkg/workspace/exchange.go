@@ -11,6 +11,10 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/transfer"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/dirfd"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/faults"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/manifestfile"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/relpath"
 )
 
 // Peer waits for the connection of a push or a pull. It accepts only the holder of the key with this fingerprint.
@@ -19,7 +23,7 @@ type Peer func(ctx context.Context, fingerprint string) (io.ReadWriteCloser, err
 func (p *promotion) connect(ctx context.Context) (io.ReadWriteCloser, error) {
 	conn, err := p.peer(ctx, p.DiffFor)
 	if err != nil && ctx.Err() == nil {
-		return nil, refuse(task.ReasonAbandoned, "the client did not connect (%v), and nothing was changed: try again",
+		return nil, faults.Refuse(task.ReasonAbandoned, "the client did not connect (%v), and nothing was changed: try again",
 			err)
 	}
 	return conn, err
@@ -28,15 +32,15 @@ func (p *promotion) connect(ctx context.Context) (io.ReadWriteCloser, error) {
 // transferFailed explains an error of the connection. The volume's own errors, and the limits, have better
 // explanations.
 func transferFailed(err error) error {
-	if err == nil || isOfVolume(err) {
+	if err == nil || faults.IsOfVolume(err) {
 		return err
 	}
-	return refuse(task.ReasonAbandoned, "the transfer failed (%v), and nothing was changed: try again", err)
+	return faults.Refuse(task.ReasonAbandoned, "the transfer failed (%v), and nothing was changed: try again", err)
 }
 
 // stagePush stores the client's changes as a proposal, and plans its approval. It then tells the client which paths are
 // skipped, so that a later pull does not take them for removed.
-func (p *promotion) stagePush(ctx context.Context, staged dir, began int64) (*plan, *manifest, error) {
+func (p *promotion) stagePush(ctx context.Context, staged dirfd.Dir, began int64) (*plan, *manifestfile.Manifest, error) {
 	conn, err := p.connect(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -54,62 +58,62 @@ func (p *promotion) stagePush(ctx context.Context, staged dir, began int64) (*pl
 }
 
 func (p *promotion) receive(from io.Reader) error {
-	root, err := p.home.ensure(filesDir)
+	root, err := p.home.Ensure(filesDir)
 	if err != nil {
 		return err
 	}
-	defer root.close()
-	tree, base, quotas := &cursor{root: root}, newManifest(), newQuotas(p.Limits)
-	defer tree.close()
+	defer root.Close()
+	tree, base, quotas := &dirfd.Cursor{Root: root}, manifestfile.New(), newQuotas(p.Limits)
+	defer tree.Close()
 	err = transfer.Read(from, func(e transfer.Entry, content io.Reader) error {
 		if !fs.ValidPath(e.Path) || e.Path == "." || e.File.Size < 0 {
-			return refuse(task.ReasonInvalidPaths, "%s cannot be a file of a project: rename it", quote(e.Path))
+			return faults.Refuse(task.ReasonInvalidPaths, "%s cannot be a file of a project: rename it", relpath.Quote(e.Path))
 		}
 		sent := stateFrom(e.File)
 		if err := quotas.addPath(e.Path, sent); err != nil {
 			return err
 		}
-		if known := stateFrom(e.Base); known.Kind != kindNone {
-			base.set(e.Path, known)
-			for above := range upwards(path.Dir(e.Path)) { // They go if they are left empty.
-				base.set(above, state{Kind: kindDir})
+		if known := stateFrom(e.Base); known.Kind != dirfd.KindNone {
+			base.Set(e.Path, known)
+			for above := range relpath.Upwards(path.Dir(e.Path)) { // They go if they are left empty.
+				base.Set(above, dirfd.State{Kind: dirfd.KindDir})
 			}
 		}
-		if sent.Kind == kindNone {
+		if sent.Kind == dirfd.KindNone {
 			return nil
 		}
-		parent, err := tree.ensure(path.Dir(e.Path))
+		parent, err := tree.Ensure(path.Dir(e.Path))
 		if err != nil {
 			return err
 		}
-		if sent.Kind == kindLink {
-			return parent.symlink(e.File.Target, path.Base(e.Path))
+		if sent.Kind == dirfd.KindLink {
+			return parent.Symlink(e.File.Target, path.Base(e.Path))
 		}
-		return parent.create(path.Base(e.Path), content, sent.plainAccess())
+		return parent.Create(path.Base(e.Path), content, sent.PlainAccess())
 	})
 	if err != nil {
 		return err
 	}
-	return p.writeProposal(proposalHeader{manifestHeader: manifestHeader{Project: p.Project}}, base)
+	return p.writeProposal(proposalHeader{Header: manifestfile.Header{Project: p.Project}}, base)
 }
 
-func stateFrom(f transfer.File) state {
+func stateFrom(f transfer.File) dirfd.State {
 	switch {
 	case f.Target != "":
-		return state{Kind: kindLink, Sum: checksum(f.Target)}
+		return dirfd.State{Kind: dirfd.KindLink, Sum: dirfd.Checksum(f.Target)}
 	case f.Sum == "":
-		return state{}
+		return dirfd.State{}
 	case f.Executable:
-		return state{Kind: kindFile, Mode: dirMode, Size: f.Size, Sum: f.Sum}
+		return dirfd.State{Kind: dirfd.KindFile, Mode: dirfd.DirMode, Size: f.Size, Sum: f.Sum}
 	}
-	return state{Kind: kindFile, Mode: fileMode, Size: f.Size, Sum: f.Sum}
+	return dirfd.State{Kind: dirfd.KindFile, Mode: dirfd.FileMode, Size: f.Size, Sum: f.Sum}
 }
 
-func (n node) file() transfer.File {
-	if n.Kind == kindLink {
-		return transfer.File{Target: n.target}
+func fileOf(n dirfd.Node) transfer.File {
+	if n.Kind == dirfd.KindLink {
+		return transfer.File{Target: n.Target}
 	}
-	return transfer.File{Sum: n.Sum, Size: n.Size, Executable: n.executable()}
+	return transfer.File{Sum: n.Sum, Size: n.Size, Executable: n.Executable()}
 }
 
 func sendSkipped(to transfer.Writer, skipped map[string]error) error {
@@ -123,12 +127,12 @@ func sendSkipped(to transfer.Writer, skipped map[string]error) error {
 
 // pull sends the project to the client. It skips what a promotion would skip.
 func (p *promotion) pull(ctx context.Context) error {
-	pl := p.newPlanner(noDir)
+	pl := p.newPlanner(dirfd.NoDir)
 	defer pl.close()
 	var err error
-	if pl.source, err = p.volume.open(p.Content, p.Project); isMissing(err) {
-		return refuse(task.ReasonProjectNotFound, "there is no directory %s on the workspace volume: push it first",
-			quote(p.Project))
+	if pl.source, err = p.volume.Open(p.Content, p.Project); faults.IsMissing(err) {
+		return faults.Refuse(task.ReasonProjectNotFound, "there is no directory %s on the workspace volume: push it first",
+			relpath.Quote(p.Project))
 	} else if err != nil {
 		return projectNotWritable(err)
 	}
@@ -159,17 +163,17 @@ func (p *planner) send(ctx context.Context, conn io.ReadWriter) error {
 	if err != nil {
 		return err
 	}
-	to, tree, r := transfer.NewWriter(conn), &cursor{root: p.source}, &reader{}
-	defer tree.close()
+	to, tree, r := transfer.NewWriter(conn), &dirfd.Cursor{Root: p.source}, &dirfd.Reader{}
+	defer tree.Close()
 	for _, c := range p.candidates {
 		n, err := c.find(tree)
 		if err == nil {
-			err = r.sum(ctx, &n)
+			err = r.Sum(ctx, &n)
 		}
 		switch {
 		case err != nil:
 			err = p.skipOn(c.path, err)
-		case n.isLeaf():
+		case n.IsLeaf():
 			err = sendLeaf(ctx, to, r, c.path, &n, known[c.path])
 		}
 		if err != nil {
@@ -180,13 +184,13 @@ func (p *planner) send(ctx context.Context, conn io.ReadWriter) error {
 }
 
 // sendLeaf includes a file's content unless the client has it, or has seen it before.
-func sendLeaf(ctx context.Context, to transfer.Writer, r *reader, at string, n *node, has transfer.Entry) error {
-	entry := transfer.Entry{Path: at, File: n.file()}
-	entry.HasContent = n.Kind == kindFile && entry.File != has.File && entry.File != has.Base
+func sendLeaf(ctx context.Context, to transfer.Writer, r *dirfd.Reader, at string, n *dirfd.Node, has transfer.Entry) error {
+	entry := transfer.Entry{Path: at, File: fileOf(*n)}
+	entry.HasContent = n.Kind == dirfd.KindFile && entry.File != has.File && entry.File != has.Base
 	if err := to.Begin(entry); err != nil || !entry.HasContent {
 		return err
 	}
-	return r.read(ctx, n, func(chunk []byte, _ int64) error {
+	return r.Read(ctx, n, func(chunk []byte, _ int64) error {
 		_, err := to.Write(chunk)
 		return err
 	})

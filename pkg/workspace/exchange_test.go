@@ -14,6 +14,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/transfer"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/folder"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/dirfd"
 )
 
 // exchange runs a push or a pull against a client.
@@ -169,7 +170,7 @@ func TestPull_OfAMissingProject_IsRefused(t *testing.T) {
 }
 
 func TestPush_ABadStream_ChangesNothing(t *testing.T) {
-	file := transfer.File{Sum: checksum("new"), Size: 3}
+	file := transfer.File{Sum: dirfd.Checksum("new"), Size: 3}
 	for name, c := range map[string]struct {
 		entry           transfer.Entry
 		content, reason string

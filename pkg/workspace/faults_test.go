@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/dirfd"
 )
 
 func TestRun_LinksSwappedInBeforeEachCall_NoneIsFollowed(t *testing.T) {
@@ -41,7 +42,7 @@ func TestRun_LinksSwappedInBeforeEachCall_NoneIsFollowed(t *testing.T) {
 				require.True(t, swapped || n > 20, "only %d calls were seen", n)
 				require.True(t, name == "remove" || r.Answer.Reason == "", "call %d: %v", n, r)
 				require.Equal(t, outside, f.tree(f.outside), "call %d", n)
-				require.NotRegexp(t, "secret|"+checksum("secret"), f.tree(f.volume), "call %d", n)
+				require.NotRegexp(t, "secret|"+dirfd.Checksum("secret"), f.tree(f.volume), "call %d", n)
 			}
 		})
 	}

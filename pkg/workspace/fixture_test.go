@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/faults"
 )
 
 const (
@@ -155,7 +156,7 @@ type snapshot map[string]item
 func (f *fixture) walk(root string, visit func(string, item)) {
 	require.NoError(f, filepath.Walk(root, func(p string, info fs.FileInfo, err error) error {
 		if info == nil || p == root {
-			return ignore(err, fs.ErrNotExist, fs.ErrPermission)
+			return faults.Ignore(err, fs.ErrNotExist, fs.ErrPermission)
 		}
 		it, usual := item{"?", info.Sys().(*syscall.Stat_t).Mode & 0o7777}, uint32(0o644)
 		switch {
@@ -173,7 +174,7 @@ func (f *fixture) walk(root string, visit func(string, item)) {
 			it.mode = 0
 		}
 		visit(p[len(root)+1:], it)
-		return ignore(err, fs.ErrPermission)
+		return faults.Ignore(err, fs.ErrPermission)
 	}))
 }
 

@@ -11,6 +11,10 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/gitignore"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/dirfd"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/faults"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/manifestfile"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/relpath"
 )
 
 // maxIgnoreFile is the size of the largest .gitignore that counts. A larger one hides nothing.
@@ -21,12 +25,12 @@ const maxIgnoreFile = 1 << 20
 type ignorer struct {
 	projectRules, agentRules *gitignore.Matcher
 
-	tree cursor
+	tree dirfd.Cursor
 	// prefix leads from the root of the tree to the project. It is empty or ends with a slash.
 	prefix string
-	work   cursor
-	base   *manifest
-	reader reader
+	work   dirfd.Cursor
+	base   *manifestfile.Manifest
+	reader dirfd.Reader
 }
 
 // newIgnorer returns nil if nothing is to be ignored.
@@ -34,13 +38,13 @@ func (p *planner) newIgnorer(ctx context.Context) (*ignorer, error) {
 	if p.IgnoreFrom == "" || p.Directory == "" {
 		return nil, nil
 	}
-	root, err := p.volume.open(p.Content, p.IgnoreFrom)
+	root, err := p.volume.Open(p.Content, p.IgnoreFrom)
 	if err != nil {
-		return nil, projectNotWritable(ignore(err, unix.ENOENT))
+		return nil, projectNotWritable(faults.Ignore(err, unix.ENOENT))
 	}
 	i := &ignorer{
-		tree: cursor{root: root}, prefix: strings.TrimPrefix(p.Project+"/", p.IgnoreFrom+"/"),
-		work: cursor{root: p.source}, base: p.base,
+		tree: dirfd.Cursor{Root: root}, prefix: strings.TrimPrefix(p.Project+"/", p.IgnoreFrom+"/"),
+		work: dirfd.Cursor{Root: p.source}, base: p.base,
 	}
 	i.projectRules = gitignore.New(func(directory string) ([]byte, error) {
 		return i.readProjectRules(ctx, path.Join(directory, ".gitignore"))
@@ -53,7 +57,7 @@ func (p *planner) newIgnorer(ctx context.Context) (*ignorer, error) {
 
 func (i *ignorer) readProjectRules(ctx context.Context, at string) ([]byte, error) {
 	content, _, err := i.read(ctx, &i.tree, at)
-	return content, ignore(err, errChanging, unix.EACCES)
+	return content, faults.Ignore(err, dirfd.ErrChanging, unix.EACCES)
 }
 
 // readAgentRules returns the sandbox's version of a .gitignore if the agent has added, changed or removed it. Otherwise
@@ -64,49 +68,49 @@ func (i *ignorer) readAgentRules(ctx context.Context, at string) ([]byte, error)
 		return i.readProjectRules(ctx, at)
 	}
 	content, sum, err := i.read(ctx, &i.work, inWork)
-	unchanged := err == nil && sum == i.base.get(inWork).Sum
-	if unchanged || is(err, errChanging, unix.EACCES) {
+	unchanged := err == nil && sum == i.base.Get(inWork).Sum
+	if unchanged || faults.Is(err, dirfd.ErrChanging, unix.EACCES) {
 		return i.readProjectRules(ctx, at)
 	}
 	return content, err
 }
 
 // read returns the rules in a .gitignore, and its checksum. A link has no rules, because git does not follow it.
-func (i *ignorer) read(ctx context.Context, in *cursor, at string) (content []byte, sum string, err error) {
-	n, err := in.find(at)
-	if err == nil && n.Kind == kindFile && n.Size <= maxIgnoreFile {
-		content, err = i.reader.content(ctx, &n)
+func (i *ignorer) read(ctx context.Context, in *dirfd.Cursor, at string) (content []byte, sum string, err error) {
+	n, err := in.Find(at)
+	if err == nil && n.Kind == dirfd.KindFile && n.Size <= maxIgnoreFile {
+		content, err = i.reader.Content(ctx, &n)
 	}
 	return content, n.Sum, err
 }
 
 func (i *ignorer) close() {
 	if i != nil {
-		i.work.close()
-		i.tree.close()
-		i.tree.root.close()
+		i.work.Close()
+		i.tree.Close()
+		i.tree.Root.Close()
 	}
 }
 
 // ignores reports whether the rules match a path that the project does not have.
-func (i *ignorer) ignores(at string, s state) (bool, error) {
+func (i *ignorer) ignores(at string, s dirfd.State) (bool, error) {
 	if i == nil {
 		return false, nil
 	}
 	at = i.prefix + at
-	matches, err := i.projectRules.Ignored(at, s.Kind == kindDir)
+	matches, err := i.projectRules.Ignored(at, s.Kind == dirfd.KindDir)
 	if matches {
-		matches, err = i.agentRules.Ignored(at, s.Kind == kindDir)
+		matches, err = i.agentRules.Ignored(at, s.Kind == dirfd.KindDir)
 	}
-	if is(err, gitignore.ErrTooComplex) {
-		return false, refuse(task.ReasonTooLarge,
+	if faults.Is(err, gitignore.ErrTooComplex) {
+		return false, faults.Refuse(task.ReasonTooLarge,
 			"%v: simplify those of the project and the sandbox, or turn off the project's spec.gitignore", err)
 	}
 	if !matches || err != nil {
 		return false, err
 	}
-	n, err := i.tree.find(at)
-	return err == nil && n.Kind == kindNone, ignore(err, errChanging, unix.EACCES)
+	n, err := i.tree.Find(at)
+	return err == nil && n.Kind == dirfd.KindNone, faults.Ignore(err, dirfd.ErrChanging, unix.EACCES)
 }
 
 // summarizeIgnored lists ignored paths for a reviewer. A directory's path ends with a slash.
@@ -126,9 +130,9 @@ func summarizeIgnored(paths []string) (listed []task.Change) {
 			notes[directory+"/"] = fmt.Sprintf("%d of its files", count)
 		}
 	}
-	slices.SortFunc(names, compareDepths)
+	slices.SortFunc(names, relpath.CompareDepths)
 	for _, at := range slices.Sorted(slices.Values(names[:min(len(names), task.MaxChanges)])) {
-		listed = append(listed, task.Change{Path: printable(at), Action: task.ActionIgnored, Note: notes[at]})
+		listed = append(listed, task.Change{Path: relpath.Printable(at), Action: task.ActionIgnored, Note: notes[at]})
 	}
 	if more := len(names) - len(listed); more > 0 {
 		note := fmt.Sprintf("%d more files and folders", more)

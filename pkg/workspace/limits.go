@@ -9,10 +9,12 @@ import (
 	"strings"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/dirfd"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/faults"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/relpath"
 )
 
 const (
-	maxPath  = 1024
 	maxDepth = 64
 	// maxPathBytes bounds all paths of a tree together, because a promotion holds them in memory.
 	maxPathBytes = 64 << 20
@@ -50,8 +52,8 @@ func (q *quota) add(p string, amount int64) error {
 	if q.flag != "" {
 		advice += ", or raise the server's " + q.flag
 	}
-	return refuse(task.ReasonTooLarge, "there are more than %d %s; counting stopped at %s, and the largest directories were %s: %s",
-		q.limit, q.unit, quote(p), q.largest(), advice)
+	return faults.Refuse(task.ReasonTooLarge, "there are more than %d %s; counting stopped at %s, and the largest directories were %s: %s",
+		q.limit, q.unit, relpath.Quote(p), q.largest(), advice)
 }
 
 func (q *quota) largest() string {
@@ -60,7 +62,7 @@ func (q *quota) largest() string {
 	})
 	names = names[:min(3, len(names))]
 	for i, name := range names {
-		names[i] = fmt.Sprintf("%s (%d)", quote(name), q.byDirectory[name])
+		names[i] = fmt.Sprintf("%s (%d)", relpath.Quote(name), q.byDirectory[name])
 	}
 	return strings.Join(names, ", ")
 }
@@ -82,26 +84,26 @@ func newQuotas(l task.Limits) *quotas {
 }
 
 // addPath counts one path of a tree. It is called before anything of that path is read.
-func (q *quotas) addPath(p string, s state) error {
+func (q *quotas) addPath(p string, s dirfd.State) error {
 	if isTooLong(p) {
-		return refuse(task.ReasonTooLarge, "the path %s has more than %d bytes or %d levels: shorten it, or exclude it from a sync",
-			quote(p), maxPath, maxDepth)
+		return faults.Refuse(task.ReasonTooLarge, "the path %s has more than %d bytes or %d levels: shorten it, or exclude it from a sync",
+			relpath.Quote(p), relpath.MaxPath, maxDepth)
 	}
 	count := &q.files
-	if s.Kind == kindDir {
+	if s.Kind == dirfd.KindDir {
 		count = &q.dirs
 	}
 	return cmp.Or(count.add(p, 1), q.bytes.add(p, s.Size), q.pathBytes.add(p, int64(len(p))))
 }
 
-func isTooLong(p string) bool { return len(p) > maxPath || strings.Count(p, "/") >= maxDepth }
+func isTooLong(p string) bool { return len(p) > relpath.MaxPath || strings.Count(p, "/") >= maxDepth }
 
 func (q *quotas) addIgnored(p string) error {
 	return cmp.Or(q.ignored.add(p, 1), q.pathBytes.add(p, int64(len(p))))
 }
 
 func (q *quotas) addStep(s *step) error {
-	if s.Before.isLeaf() || s.After.isLeaf() {
+	if s.Before.IsLeaf() || s.After.IsLeaf() {
 		return q.changedFiles.add(s.Path, 1)
 	}
 	return q.changedDirs.add(s.Path, 1)

@@ -7,6 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/altairalabs/omnia-sandboxes/pkg/diff"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/dirfd"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/faults"
 	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/merge"
 )
 
@@ -14,23 +16,23 @@ const noteMerged = "it was merged with the project's changes"
 
 // merge tries to resolve the conflict of a step whose source is theirs. If it can, it makes the merged file the step's
 // result, and returns its content.
-func (w *stager) merge(ctx context.Context, s *step, theirs *node) (merged []byte, err error) {
-	if !w.merges() || s.Conflict != conflictChanged || !mayMerge(s.Before) || !mayMerge(theirs.state) {
+func (w *stager) merge(ctx context.Context, s *step, theirs *dirfd.Node) (merged []byte, err error) {
+	if !w.merges() || s.Conflict != conflictChanged || !mayMerge(s.Before) || !mayMerge(theirs.State) {
 		return nil, nil
 	}
 	baseText, saved := w.texts.get(s.base)
 	if !saved {
 		return nil, nil
 	}
-	ours, err := w.to.find(s.Path)
-	if err != nil || !ours.sameVersion(s.Before) {
-		return nil, ignore(err, errChanging)
+	ours, err := w.to.Find(s.Path)
+	if err != nil || !ours.SameVersion(s.Before) {
+		return nil, faults.Ignore(err, dirfd.ErrChanging)
 	}
-	ourText, err := w.projectReader.content(ctx, &ours)
+	ourText, err := w.projectReader.Content(ctx, &ours)
 	if err != nil {
-		return nil, ignore(err, errChanging, unix.EACCES)
+		return nil, faults.Ignore(err, dirfd.ErrChanging, unix.EACCES)
 	}
-	theirText, err := w.sourceReader.content(ctx, theirs)
+	theirText, err := w.sourceReader.Content(ctx, theirs)
 	if err != nil {
 		return nil, err
 	}
@@ -40,25 +42,25 @@ func (w *stager) merge(ctx context.Context, s *step, theirs *node) (merged []byt
 	if !s.Merged {
 		return nil, nil
 	}
-	if theirs.executable() == s.base.executable() {
-		s.After.Mode = ours.accessReplacing(ours.state).mode
+	if theirs.Executable() == s.base.Executable() {
+		s.After.Mode = ours.AccessReplacing(ours.State).Mode
 	}
 	s.Conflict = ""
 	s.Before.Sum = ours.Sum
 	s.After.Size = int64(len(merged))
-	s.After.Sum = checksum(string(merged))
+	s.After.Sum = dirfd.Checksum(string(merged))
 	return merged, nil
 }
 
 // merges is false while a proposal is stored. That keeps the agent's own files, which each review merges anew.
 func (p *promotion) merges() bool { return p.Merge && (p.Preview || !p.proposes()) }
 
-func mayMerge(s state) bool { return s.Kind == kindFile && s.Size <= merge.MaxSize }
+func mayMerge(s dirfd.State) bool { return s.Kind == dirfd.KindFile && s.Size <= merge.MaxSize }
 
 // stageMerged stages the result of a merge. A preview keeps it in memory instead, as far as its diff could show it.
 func (w *stager) stageMerged(s *step, merged []byte, group int) error {
 	if !w.Preview {
-		return w.staged.create(s.slotName(), bytes.NewReader(merged), access{s.After.Mode, group})
+		return w.staged.Create(s.slotName(), bytes.NewReader(merged), dirfd.Access{s.After.Mode, group})
 	}
 	if w.DiffFor != "" && w.mergedBytes.Add(s.After.Size) <= diff.MaxPatch {
 		s.merged = merged

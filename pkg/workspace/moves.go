@@ -9,6 +9,10 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/dirfd"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/faults"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/relpath"
 )
 
 // A file that was moved to an ignored path must not be ignored, or a promotion would only remove it. Nothing records a
@@ -31,8 +35,8 @@ type stamp struct{ size, modified int64 }
 // moveFinder looks for the files and links that a scan has found to be removed.
 type moveFinder struct {
 	*scanner
-	source cursor
-	reader reader
+	source dirfd.Cursor
+	reader dirfd.Reader
 
 	// names, sizes and stamps are those of the removed files. Only a file that shares one is worth a closer look.
 	names  map[string]bool
@@ -49,13 +53,13 @@ type moveFinder struct {
 // findMoves returns the ignored paths to which files were moved, with their parents.
 func (s *scanner) findMoves(ctx context.Context) (map[string]bool, error) {
 	m := &moveFinder{
-		scanner: s, source: cursor{root: s.source}, names: map[string]bool{}, sizes: map[int64]bool{},
+		scanner: s, source: dirfd.Cursor{Root: s.source}, names: map[string]bool{}, sizes: map[int64]bool{},
 		stamps: map[stamp]bool{}, kept: map[string]bool{}, directories: map[string]string{},
 	}
-	defer m.source.close()
+	defer m.source.Close()
 	var removed []string
 	for _, c := range s.candidates {
-		if base := s.base.get(c.path); base.isLeaf() && c.kind != base.Kind {
+		if base := s.base.Get(c.path); base.IsLeaf() && c.kind != base.Kind {
 			removed = append(removed, c.path)
 			m.names[path.Base(c.path)] = true
 			m.sizes[base.Size] = true
@@ -77,7 +81,7 @@ func (s *scanner) findMoves(ctx context.Context) (map[string]bool, error) {
 // findArrivals lists the files that are promoted anyway first, and then the ignored ones from the top down.
 func (m *moveFinder) findArrivals(ctx context.Context) error {
 	for _, c := range m.candidates {
-		if c.kind == kindDir || m.base.get(c.path).isLeaf() {
+		if c.kind == dirfd.KindDir || m.base.Get(c.path).IsLeaf() {
 			continue
 		}
 		if err := m.search(ctx, arrival{path: c.path, name: path.Base(c.path)}); err != nil {
@@ -90,37 +94,37 @@ func (m *moveFinder) findArrivals(ctx context.Context) error {
 			return err
 		}
 	}
-	slices.SortFunc(m.arrivals[promoted:], func(a, b *arrival) int { return compareDepths(a.path, b.path) })
+	slices.SortFunc(m.arrivals[promoted:], func(a, b *arrival) int { return relpath.CompareDepths(a.path, b.path) })
 	return nil
 }
 
 // search adds the arrivals at a path and below it.
 func (m *moveFinder) search(ctx context.Context, a arrival) error {
-	n, err := m.source.find(a.path)
+	n, err := m.source.Find(a.path)
 	switch {
-	case err != nil, isGit(n.name), isTooLong(a.path):
-	case n.Kind == kindDir:
-		err = n.inside(func(d dir) error {
-			return d.each(ctx, func(name string) error {
+	case err != nil, relpath.IsGit(n.Name), isTooLong(a.path):
+	case n.Kind == dirfd.KindDir:
+		err = n.Inside(func(d dirfd.Dir) error {
+			return d.Each(ctx, func(name string) error {
 				return m.search(ctx, arrival{path: a.path + "/" + name, name: a.name + "/" + name, ignored: a.ignored})
 			})
 		})
-	case n.isLeaf():
-		if m.comparesContent(a, n.state) {
-			err = m.reader.sum(ctx, &n)
+	case n.IsLeaf():
+		if m.comparesContent(a, n.State) {
+			err = m.reader.Sum(ctx, &n)
 			a.sum = n.Sum
 		}
-		if a.sum != "" || m.names[n.name] {
+		if a.sum != "" || m.names[n.Name] {
 			m.arrivals = append(m.arrivals, &a)
 			err = cmp.Or(m.quotas.addIgnored(a.path), err)
 		}
 	}
-	return ignore(err, errChanging, unix.EACCES)
+	return faults.Ignore(err, dirfd.ErrChanging, unix.EACCES)
 }
 
 // comparesContent reports whether equal content would show a move. All empty files are equal, and builds copy sources
 // into ignored directories, so such files must also have kept their time of modification.
-func (m *moveFinder) comparesContent(a arrival, s state) bool {
+func (m *moveFinder) comparesContent(a arrival, s dirfd.State) bool {
 	switch {
 	case m.stamps[stamp{s.Size, s.Modified}]:
 		return true
@@ -146,7 +150,7 @@ func (m *moveFinder) matchNames(removed []string) []string {
 	unclaimed := maps.Clone(byVersion)
 	return slices.DeleteFunc(removed, func(from string) bool {
 		for _, name := range endings(from) {
-			v := version{name, m.base.get(from).Sum}
+			v := version{name, m.base.Get(from).Sum}
 			if a := takeFirst(unclaimed, v); a != nil {
 				a.sum = "" // It cannot be a second removed file as well.
 				m.keep(from, byVersion[v]...)
@@ -171,7 +175,7 @@ func (m *moveFinder) matchContents(removed []string) []string {
 		}
 	}
 	return slices.DeleteFunc(removed, func(from string) bool {
-		a := takeFirst(bySum, m.base.get(from).Sum)
+		a := takeFirst(bySum, m.base.Get(from).Sum)
 		if a != nil {
 			m.keep(from, a)
 		}
@@ -182,16 +186,16 @@ func (m *moveFinder) matchContents(removed []string) []string {
 // followDirectories keeps the files that have moved together with a kept one, and were edited.
 func (m *moveFinder) followDirectories(removed []string) error {
 	for _, from := range removed {
-		for above := range upwards(path.Dir(from)) {
+		for above := range relpath.Upwards(path.Dir(from)) {
 			if m.directories[above] == "" {
 				continue
 			}
 			to := path.Join(m.directories[above], from[len(above):])
-			n, err := m.source.find(to)
-			if err := ignore(err, errChanging, unix.EACCES); err != nil {
+			n, err := m.source.Find(to)
+			if err := faults.Ignore(err, dirfd.ErrChanging, unix.EACCES); err != nil {
 				return err
 			}
-			if n.isLeaf() {
+			if n.IsLeaf() {
 				addWithParents(m.kept, to)
 			}
 		}

@@ -14,6 +14,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/dirfd"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/faults"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/manifestfile"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/relpath"
 )
 
 // plan is all that is needed to finish a promotion. It is the first line of its file, and each step is a further one.
@@ -34,8 +38,8 @@ type plan struct {
 	steps []*step // sorted by path, so a directory comes before what it holds
 
 	// Only the process that made the plan knows these.
-	base    manifestHeader
-	earlier map[string]*state // the changes of the proposal that it supersedes
+	base    manifestfile.Header
+	earlier map[string]*dirfd.State // the changes of the proposal that it supersedes
 	skipped map[string]error
 }
 
@@ -43,9 +47,9 @@ type plan struct {
 type step struct {
 	Path string `json:"path"`
 	// Slot names the step's files in newDir and wasDir.
-	Slot   int   `json:"slot"`
-	Before state `json:"before,omitzero"`
-	After  state `json:"after,omitzero"`
+	Slot   int         `json:"slot"`
+	Before dirfd.State `json:"before,omitzero"`
+	After  dirfd.State `json:"after,omitzero"`
 	// Conflict says why the path stays as it is. New content then goes beside it.
 	Conflict string `json:"conflict,omitempty"`
 	// Merged is true if After combines the changes of both sides.
@@ -55,24 +59,24 @@ type step struct {
 	applied bool
 	beside  string
 	// Only the process that made the plan knows these.
-	base   state
+	base   dirfd.State
 	undoes *step  // the step that this one takes back
 	merged []byte // the content of After, for a diff
 }
 
 func (s *step) slotName() string { return strconv.Itoa(s.Slot) }
 
-func readPlan(home dir) (*plan, error) {
+func readPlan(home dirfd.Dir) (*plan, error) {
 	p := &plan{}
-	return p, readLines(home, planFile, p, func(s *step) { p.steps = append(p.steps, s) })
+	return p, manifestfile.ReadLines(home, planFile, p, func(s *step) { p.steps = append(p.steps, s) })
 }
 
 // planner makes a plan. It writes nothing but the staged files, and for a preview nothing at all.
 type planner struct {
 	*promotion
-	source     dir // see sourcePath
-	staged     dir
-	project    cursor
+	source     dirfd.Dir // see sourcePath
+	staged     dirfd.Dir
+	project    dirfd.Cursor
 	texts      *texts // of the base
 	began      int64  // by the volume's clock, before anything was read
 	candidates []candidate
@@ -83,7 +87,7 @@ type planner struct {
 
 	// earlier has the changes of the work directory's undecided proposal. A new proposal must contain all of them, so
 	// undecided has their paths, and those of their parents.
-	earlier   map[string]*state
+	earlier   map[string]*dirfd.State
 	undecided map[string]bool
 	// proposal describes the source if that is one. selected is nil unless only a part of it is to be approved.
 	proposal proposalHeader
@@ -92,22 +96,22 @@ type planner struct {
 	merging     sync.Mutex // The pod has memory for only one merge of a million lines.
 	mergedBytes atomic.Int64
 	mutex       sync.Mutex // guards the rest while the stagers run
-	base        *manifest
+	base        *manifestfile.Manifest
 	quotas      *quotas
 	steps       map[string]*step
 	skipped     map[string]error
 }
 
-func (p *promotion) newPlanner(project dir) *planner {
+func (p *promotion) newPlanner(project dirfd.Dir) *planner {
 	return &planner{
-		promotion: p, source: noDir, project: cursor{root: project}, undecided: map[string]bool{},
-		base: newManifest(), quotas: newQuotas(p.Limits), steps: map[string]*step{}, skipped: map[string]error{},
+		promotion: p, source: dirfd.NoDir, project: dirfd.Cursor{Root: project}, undecided: map[string]bool{},
+		base: manifestfile.New(), quotas: newQuotas(p.Limits), steps: map[string]*step{}, skipped: map[string]error{},
 	}
 }
 
 func (p *planner) close() {
-	p.source.close()
-	p.project.close()
+	p.source.Close()
+	p.project.Close()
 	p.texts.close()
 }
 
@@ -123,12 +127,12 @@ func (p *promotion) sourcePath() string {
 }
 
 // makePlan returns the plan, and the manifest of its source that holds after it.
-func (p *promotion) makePlan(ctx context.Context, staged dir, began int64) (*plan, *manifest, error) {
-	project, err := p.volume.open(p.Content, p.Project)
-	if err != nil && !isMissing(err) {
+func (p *promotion) makePlan(ctx context.Context, staged dirfd.Dir, began int64) (*plan, *manifestfile.Manifest, error) {
+	project, err := p.volume.Open(p.Content, p.Project)
+	if err != nil && !faults.IsMissing(err) {
 		return nil, nil, projectNotWritable(err)
 	}
-	defer project.close()
+	defer project.Close()
 	pl := p.newPlanner(project)
 	defer pl.close()
 	pl.staged = staged
@@ -138,8 +142,8 @@ func (p *promotion) makePlan(ctx context.Context, staged dir, began int64) (*pla
 	}
 	made := &plan{
 		Project: p.Project, Number: p.Number, Directory: cmp.Or(p.Directory, pl.proposal.Directory),
-		BaseRevision: pl.base.Revision, ProjectExists: project != noDir,
-		steps: pl.sortedSteps(), base: pl.base.manifestHeader, earlier: pl.earlier, skipped: pl.skipped,
+		BaseRevision: pl.base.Revision, ProjectExists: project != dirfd.NoDir,
+		steps: pl.sortedSteps(), base: pl.base.Header, earlier: pl.earlier, skipped: pl.skipped,
 	}
 	made.Digest = made.digest()
 	if p.Preview { // A reviewer also learns what the proposal lacks.
@@ -151,7 +155,7 @@ func (p *promotion) makePlan(ctx context.Context, staged dir, began int64) (*pla
 	if pl.earlier != nil {
 		made.Supersedes = p.Earlier
 	}
-	pl.base.manifestHeader = newHeader(p.Project, project)
+	pl.base.Header = manifestfile.NewHeader(p.Project, project)
 	pl.base.ProjectExisted = made.needsProject()
 	pl.base.Texts = made.base.Texts
 	return made, pl.base, nil
@@ -204,7 +208,7 @@ func (p *planner) sortedSteps() []*step {
 func (p *planner) settleParents() error {
 	known := map[string]bool{".": true}
 	for _, s := range p.sortedSteps() {
-		if s.Before.Kind != kindNone {
+		if s.Before.Kind != dirfd.KindNone {
 			continue
 		}
 		if ok, err := p.provideDirectory(path.Dir(s.Path), known); err != nil {
@@ -220,7 +224,7 @@ func (p *planner) settleParents() error {
 // removes it again.
 func (p *planner) provideDirectory(at string, known map[string]bool) (ok bool, err error) {
 	if s := p.steps[at]; s != nil {
-		return s.Conflict == "" && s.After.Kind == kindDir, nil
+		return s.Conflict == "" && s.After.Kind == dirfd.KindDir, nil
 	}
 	if ok, found := known[at]; found {
 		return ok, nil
@@ -228,34 +232,34 @@ func (p *planner) provideDirectory(at string, known map[string]bool) (ok bool, e
 	if ok, err := p.provideDirectory(path.Dir(at), known); !ok {
 		return false, err
 	}
-	if _, err = p.project.open(at); isMissing(err) {
-		p.steps[at] = &step{Path: at, Slot: p.slots, After: state{Kind: kindDir, Mode: dirMode}}
+	if _, err = p.project.Open(at); faults.IsMissing(err) {
+		p.steps[at] = &step{Path: at, Slot: p.slots, After: dirfd.State{Kind: dirfd.KindDir, Mode: dirfd.DirMode}}
 		p.slots++
 		return true, nil
 	}
 	known[at] = err == nil
-	return known[at], ignore(err, unix.ENOTDIR, unix.ELOOP)
+	return known[at], faults.Ignore(err, unix.ENOTDIR, unix.ELOOP)
 }
 
 // settleRemovedDirectories keeps each directory that will still hold something. That is a conflict only if a file is to take its place.
 func (p *planner) settleRemovedDirectories(ctx context.Context) error {
 	for _, s := range slices.Backward(p.sortedSteps()) {
-		if s.Before.Kind != kindDir || s.Conflict != "" {
+		if s.Before.Kind != dirfd.KindDir || s.Conflict != "" {
 			continue
 		}
 		emptied := false
-		d, err := p.project.open(s.Path)
+		d, err := p.project.Open(s.Path)
 		if err == nil {
-			emptied, err = d.all(ctx, func(name string) bool {
+			emptied, err = d.All(ctx, func(name string) bool {
 				child := p.steps[path.Join(s.Path, name)]
-				return child != nil && child.Conflict == "" && child.After.Kind == kindNone
+				return child != nil && child.Conflict == "" && child.After.Kind == dirfd.KindNone
 			})
 		}
 		switch {
-		case err != nil && !isAbsent(err):
+		case err != nil && !faults.IsAbsent(err):
 			return err
 		case emptied:
-		case s.After.isLeaf():
+		case s.After.IsLeaf():
 			s.Conflict = conflictNotEmpty
 		default:
 			delete(p.steps, s.Path)
@@ -266,13 +270,13 @@ func (p *planner) settleRemovedDirectories(ctx context.Context) error {
 
 // checkWritable finds what would stop the plan half way, while it can still be refused.
 func (p *planner) checkWritable() error {
-	if p.project.root == noDir {
+	if p.project.Root == dirfd.NoDir {
 		return p.checkCreatable()
 	}
 	var checked string
-	var parent state
+	var parent dirfd.State
 	for _, s := range p.sortedSteps() {
-		if s.Conflict != "" && !s.After.isLeaf() {
+		if s.Conflict != "" && !s.After.IsLeaf() {
 			continue
 		}
 		if at := path.Dir(s.Path); at != checked {
@@ -283,37 +287,37 @@ func (p *planner) checkWritable() error {
 			checked = at
 		}
 		if parent.Mode&unix.S_ISVTX != 0 && parent.Foreign && s.Before.Foreign && s.Conflict == "" {
-			return fmt.Errorf("replacing %s, which another user owns in a sticky directory: %w", quote(s.Path), unix.EPERM)
+			return fmt.Errorf("replacing %s, which another user owns in a sticky directory: %w", relpath.Quote(s.Path), unix.EPERM)
 		}
 	}
 	return nil
 }
 
 func (p *planner) checkCreatable() error {
-	root, err := openVolume(p.volume)
+	root, err := dirfd.OpenVolume(p.volume)
 	if err != nil {
 		return err
 	}
-	defer root.close()
-	tree := &cursor{root: root}
-	defer tree.close()
+	defer root.Close()
+	tree := &dirfd.Cursor{Root: root}
+	defer tree.Close()
 	_, err = p.checkNearest(tree, path.Join(p.Content, p.Project))
 	return err
 }
 
 // checkNearest checks that files can be moved into a directory, or into the nearest one above it that exists, and returns its state.
-func (p *planner) checkNearest(tree *cursor, at string) (state, error) {
-	d, err := tree.open(at)
-	if err != nil && !isAbsent(err) {
-		return state{}, err
+func (p *planner) checkNearest(tree *dirfd.Cursor, at string) (dirfd.State, error) {
+	d, err := tree.Open(at)
+	if err != nil && !faults.IsAbsent(err) {
+		return dirfd.State{}, err
 	}
-	if err = d.checkWritable(); p.Preview {
-		err = ignore(err, unix.EROFS) // A preview may have the volume read-only.
+	if err = d.CheckWritable(); p.Preview {
+		err = faults.Ignore(err, unix.EROFS) // A preview may have the volume read-only.
 	}
-	self, selfErr := d.self()
-	source, sourceErr := p.source.self()
-	if err = cmp.Or(err, selfErr, sourceErr); err == nil && self.id.device != source.id.device {
-		err = refuse(task.ReasonProjectNotWritable, "%s is on another file system: move it to the workspace volume, or exclude it", quote(d.path))
+	self, selfErr := d.Self()
+	source, sourceErr := p.source.Self()
+	if err = cmp.Or(err, selfErr, sourceErr); err == nil && self.ID.Device != source.ID.Device {
+		err = faults.Refuse(task.ReasonProjectNotWritable, "%s is on another file system: move it to the workspace volume, or exclude it", relpath.Quote(d.Path))
 	}
 	return self, err
 }
@@ -321,10 +325,10 @@ func (p *planner) checkNearest(tree *cursor, at string) (state, error) {
 // projectNotWritable explains an error of the project's files, if a link or a permission caused it.
 func projectNotWritable(err error) error {
 	switch {
-	case isBlocked(err):
-		return refuse(task.ReasonProjectNotWritable, "the project's path contains a link or a file (%v): replace it with a directory", err)
-	case isDenied(err) || is(err, unix.EROFS):
-		return refuse(task.ReasonProjectNotWritable, "user 65532 may not change the project (%v): allow it with chown or chmod", err)
+	case faults.IsBlocked(err):
+		return faults.Refuse(task.ReasonProjectNotWritable, "the project's path contains a link or a file (%v): replace it with a directory", err)
+	case faults.IsDenied(err) || faults.Is(err, unix.EROFS):
+		return faults.Refuse(task.ReasonProjectNotWritable, "user 65532 may not change the project (%v): allow it with chown or chmod", err)
 	}
 	return err
 }

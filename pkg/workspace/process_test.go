@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/dirfd"
 )
 
 // self is the test binary, by a path that every user may run.
@@ -125,7 +126,7 @@ func (f *fixture) trace(t any, fileSystem string, kill func(*call) bool) (r resu
 	defer runtime.UnlockOSThread()
 	out, err := os.Create(f.volume + ".out")
 	require.NoError(f, err)
-	defer release(out)
+	defer dirfd.Release(out)
 	command, data := f.encode(t)
 	pid, err := syscall.ForkExec(self, []string{self, "run-task", fileSystem, command, f.volume, string(data)}, &syscall.ProcAttr{
 		Env: []string{"GOMAXPROCS=1"}, Files: []uintptr{0, out.Fd(), 2}, Sys: &syscall.SysProcAttr{Ptrace: true, Setpgid: true}})

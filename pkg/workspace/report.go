@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/faults"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/relpath"
 )
 
 // digest identifies what the steps do to which content. Times, slots, skipped paths and the promotion's number have no part in it.
@@ -21,8 +23,8 @@ func (p *plan) digest() string {
 
 func (s *step) fingerprint() string {
 	return fmt.Sprintln(len(s.Path), s.Path, s.Conflict != "",
-		s.Before.Kind, s.Before.executable(), s.Before.Size, s.Before.Sum,
-		s.After.Kind, s.After.executable(), s.After.Sum)
+		s.Before.Kind, s.Before.Executable(), s.Before.Size, s.Before.Sum,
+		s.After.Kind, s.After.Executable(), s.After.Sum)
 }
 
 // report counts and lists the steps: before they are placed as they are planned, and afterwards as they turned out.
@@ -39,7 +41,7 @@ func (p *plan) report() result {
 		r.Answer.Bytes += s.After.Size
 		list := func(to *[]task.Change, count *int32) {
 			if *count++; len(*to) < task.MaxChanges {
-				*to = append(*to, task.Change{Path: printable(s.Path), Action: s.action(), Note: s.note()})
+				*to = append(*to, task.Change{Path: relpath.Printable(s.Path), Action: s.action(), Note: s.note()})
 			}
 		}
 		switch s.action() {
@@ -65,11 +67,11 @@ func (s *step) action() string {
 	switch {
 	case s.Conflict != "":
 		return task.ActionConflict
-	case s.Before.isLeaf() && s.After.isLeaf():
+	case s.Before.IsLeaf() && s.After.IsLeaf():
 		return task.ActionChanged
-	case s.After.isLeaf():
+	case s.After.IsLeaf():
 		return task.ActionAdded
-	case s.Before.isLeaf():
+	case s.Before.IsLeaf():
 		return task.ActionRemoved
 	}
 	return ""
@@ -83,7 +85,7 @@ func byImportance(conflicts, skipped, changes []task.Change) []task.Change {
 
 func (s *step) note() string {
 	if s.beside != "" {
-		return s.Conflict + "; the promoted version is " + printable(s.beside)
+		return s.Conflict + "; the promoted version is " + relpath.Printable(s.beside)
 	}
 	if s.Merged && s.Conflict == "" {
 		return noteMerged
@@ -97,7 +99,7 @@ func (p *plan) refuseConflicts() error {
 	var names []string
 	for _, s := range p.steps {
 		if s.Conflict != "" {
-			names = append(names, quote(s.Path))
+			names = append(names, relpath.Quote(s.Path))
 		}
 	}
 	if len(names) == 0 {
@@ -105,6 +107,6 @@ func (p *plan) refuseConflicts() error {
 	} else if len(names) > named {
 		names = append(names[:named], fmt.Sprintf("and %d more", len(names)-named))
 	}
-	return refuse(task.ReasonConflicts, "nothing was changed, because the project has conflicting changes to %s: "+
+	return faults.Refuse(task.ReasonConflicts, "nothing was changed, because the project has conflicting changes to %s: "+
 		"set conflicts to KeepBoth to keep both versions, or exclude these paths", strings.Join(names, ", "))
 }

@@ -5,6 +5,10 @@ import (
 	"errors"
 	"path"
 	"regexp"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/dirfd"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/faults"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/relpath"
 )
 
 // Git takes any directory for a repository that has a valid HEAD, and either objects and refs or a file commondir. It then obeys the config and
@@ -26,30 +30,30 @@ const (
 )
 
 // checkRepository fails with errRepository if a change of the path to n would create or change a repository.
-func (w *stager) checkRepository(ctx context.Context, at string, n *node) error {
-	if n.isLeaf() && means(n.name, "HEAD") {
+func (w *stager) checkRepository(ctx context.Context, at string, n *dirfd.Node) error {
+	if n.IsLeaf() && relpath.Means(n.Name, "HEAD") {
 		if err := w.checkHead(ctx, n); err != nil {
 			return err
 		}
 	}
-	for below := range upwards(at) {
+	for below := range relpath.Upwards(at) {
 		state, err := w.headIn(path.Dir(below))
 		if err != nil {
 			return err
 		}
 		name := path.Base(below)
-		if state == wholeRepository || state == onlyHead && (means(name, "objects") || means(name, "refs") || means(name, "commondir")) {
+		if state == wholeRepository || state == onlyHead && (relpath.Means(name, "objects") || relpath.Means(name, "refs") || relpath.Means(name, "commondir")) {
 			return errRepository
 		}
 	}
 	return nil
 }
 
-func (w *stager) checkHead(ctx context.Context, n *node) error {
-	if n.Kind == kindLink {
+func (w *stager) checkHead(ctx context.Context, n *dirfd.Node) error {
+	if n.Kind == dirfd.KindLink {
 		return errRepository
 	}
-	return w.sourceReader.read(ctx, n, func(chunk []byte, offset int64) error {
+	return w.sourceReader.Read(ctx, n, func(chunk []byte, offset int64) error {
 		if offset == 0 && validHead.Match(chunk) {
 			return errRepository
 		}
@@ -62,14 +66,14 @@ func (w *stager) headIn(directory string) (state headState, err error) {
 	if state, known := w.heads[directory]; known {
 		return state, nil
 	}
-	kindOf := func(name string) kind {
-		n, failed := w.to.find(path.Join(directory, name))
-		err = errors.Join(err, ignore(failed, errChanging))
+	kindOf := func(name string) dirfd.Kind {
+		n, failed := w.to.Find(path.Join(directory, name))
+		err = errors.Join(err, faults.Ignore(failed, dirfd.ErrChanging))
 		return n.Kind
 	}
 	switch head := kindOf("HEAD"); {
-	case head != kindFile && head != kindLink:
-	case kindOf("commondir") != kindNone, kindOf("objects") != kindNone && kindOf("refs") != kindNone:
+	case head != dirfd.KindFile && head != dirfd.KindLink:
+	case kindOf("commondir") != dirfd.KindNone, kindOf("objects") != dirfd.KindNone && kindOf("refs") != dirfd.KindNone:
 		state = wholeRepository
 	default:
 		state = onlyHead

@@ -4,14 +4,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
-	"path"
-	"slices"
-	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/faults"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/relpath"
 )
 
 // result is how a task ended.
@@ -22,57 +20,6 @@ type result struct {
 	Applied []int `json:"applied,omitempty"`
 }
 
-// refusal is an error that is already in a user's words.
-type refusal struct{ reason, message string }
-
-func (r *refusal) Error() string { return r.message }
-
-func refuse(reason, format string, args ...any) error {
-	return &refusal{reason, fmt.Sprintf(format, args...)}
-}
-
-func invalidTask(format string, args ...any) error {
-	return refuse(task.ReasonFileError, "the task is not valid (%s): check that --tools-image has the server's version",
-		fmt.Sprintf(format, args...))
-}
-
-// volumeNotWritable explains an error of creating something, if a permission was missing.
-func volumeNotWritable(err error) error {
-	failed, ok := errors.AsType[*fs.PathError](err)
-	if !ok || !isDenied(err) && !is(err, unix.EROFS) {
-		return err
-	}
-	return refuse(task.ReasonVolumeNotWritable, "user 65532 may not write to the workspace volume (%v): mount it writable, "+
-		"and run `chown 65532:65532 %s` in its root", err, path.Dir(failed.Path))
-}
-
-func is(err error, targets ...error) bool {
-	return err != nil && slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })
-}
-
-func ignore(err error, targets ...error) error {
-	if is(err, targets...) {
-		return nil
-	}
-	return err
-}
-
-func isMissing(err error) bool { return is(err, unix.ENOENT) }
-func isDenied(err error) bool  { return is(err, unix.EACCES, unix.EPERM) }
-
-// isBlocked reports whether a link or a file stood where a directory was to be entered.
-func isBlocked(err error) bool { return is(err, unix.ENOTDIR, unix.ELOOP) }
-
-// isAbsent reports whether there is certainly no such directory.
-func isAbsent(err error) bool { return isMissing(err) || isBlocked(err) }
-
-// isOfVolume reports whether err is a refusal or an error of the file system, as opposed to one of a connection.
-func isOfVolume(err error) bool {
-	_, refused := errors.AsType[*refusal](err)
-	_, failed := errors.AsType[*fs.PathError](err)
-	return refused || failed
-}
-
 func failure(err error) (r result) {
 	r.fail(err)
 	return r
@@ -81,10 +28,10 @@ func failure(err error) (r result) {
 // fail gives the answer the reason and the message of err, unless that is nil.
 func (r *result) fail(err error) {
 	a := &r.Answer
-	switch refused, ok := errors.AsType[*refusal](err); {
+	switch refused, ok := errors.AsType[*faults.Refusal](err); {
 	case ok:
-		a.Reason, a.Message = refused.reason, refused.message
-	case is(err, unix.ENOSPC, unix.EDQUOT):
+		a.Reason, a.Message = refused.Reason, refused.Message
+	case faults.Is(err, unix.ENOSPC, unix.EDQUOT):
 		a.Reason, a.Message = task.ReasonVolumeFull, "no space left on the workspace volume: delete files, or enlarge its PersistentVolumeClaim"
 	case err != nil:
 		a.Reason, a.Message = task.ReasonFileError, fmt.Sprintf("%v: check the workspace volume and its permissions, and try again", err)
@@ -99,9 +46,9 @@ func (r *result) fit() {
 	} else if len(faulty) < len(a.Faulty) {
 		a.Faulty = nil // A part of the list would say that all other paths were removed.
 	}
-	a.Message = printable(a.Message)
+	a.Message = relpath.Printable(a.Message)
 	for encodedSize(a) > task.MaxAnswer {
-		a.Message = abbreviate(a.Message, len(a.Message)*3/4)
+		a.Message = relpath.Abbreviate(a.Message, len(a.Message)*3/4)
 	}
 	const room = task.MaxDetails - 128 // No task has both lists.
 	d.Changes = fitting(d.Changes[:min(len(d.Changes), task.MaxChanges)], room)
@@ -121,12 +68,4 @@ func fitting[T any](items []T, room int) []T {
 func encodedSize(v any) int {
 	data, _ := json.Marshal(v) // Strings and numbers always encode.
 	return len(data)
-}
-
-// abbreviate cuts out the middle of a long text. The end of a message says what to do, and the end of a path is the file's name.
-func abbreviate(s string, size int) string {
-	if len(s) <= size {
-		return s
-	}
-	return strings.ToValidUTF8(s[:size/2]+"..."+s[len(s)-size/2:], "")
 }

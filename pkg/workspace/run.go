@@ -22,9 +22,10 @@ package workspace
 import (
 	"context"
 	"encoding/json"
-	"path"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/dirfd"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/faults"
 )
 
 // Run does one task on the volume that is mounted at the given path. A promotion that reaches the context's deadline before its commit
@@ -42,44 +43,16 @@ func Run(ctx context.Context, command, volume string, taskJSON []byte, peer Peer
 	case task.CommandPromote:
 		r = decodeAndRun(ctx, volume, taskJSON, peer.promote)
 	default:
-		r.fail(invalidTask("there is no command %q", command))
+		r.fail(faults.InvalidTask("there is no command %q", command))
 	}
 	r.fit()
 	return r.Answer, r.Details
 }
 
-func decodeAndRun[T any](ctx context.Context, mountPath string, data []byte, run func(context.Context, volume, T) result) result {
+func decodeAndRun[T any](ctx context.Context, mountPath string, data []byte, run func(context.Context, dirfd.Volume, T) result) result {
 	var t T
 	if err := json.Unmarshal(data, &t); err != nil {
-		return failure(invalidTask("%v", err))
+		return failure(faults.InvalidTask("%v", err))
 	}
-	return run(ctx, volume(mountPath), t)
-}
-
-// volume is the path at which the workspace volume is mounted. It is the only path that the kernel resolves for this package.
-type volume string
-
-// open enters a directory of the workspace's content.
-func (v volume) open(content, p string) (dir, error) { return v.enter(content, p, dir.open) }
-
-// ensure is open, but creates what is missing.
-func (v volume) ensure(content, p string) (dir, error) {
-	d, err := v.enter(content, p, dir.ensure)
-	return d, volumeNotWritable(err)
-}
-
-func (v volume) enter(content, p string, step func(dir, string) (dir, error)) (dir, error) {
-	if content != "" && !validPath(content) || !validPath(p) {
-		return noDir, refuse(task.ReasonInvalidMount, "%q in %q is not a valid path: use a relative one without . and .. segments", p, content)
-	}
-	d, err := openVolume(v)
-	for _, name := range segments(path.Join(content, p)) {
-		if err != nil {
-			break
-		}
-		parent := d
-		d, err = step(parent, name)
-		parent.close()
-	}
-	return d, err
+	return run(ctx, dirfd.Volume(mountPath), t)
 }

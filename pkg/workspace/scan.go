@@ -5,22 +5,25 @@ import (
 	"path"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/dirfd"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/faults"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/relpath"
 )
 
 // candidate is a path that may have changed, and what is expected at its source.
 type candidate struct {
 	path    string
-	kind    kind
+	kind    dirfd.Kind
 	size    int64
 	linkSum string // of the target that was found to stay inside
 	undoes  *step
 }
 
 // find returns the candidate's node. It fails with errChanging unless that is what the scan has checked.
-func (c *candidate) find(in *cursor) (node, error) {
-	n, err := in.find(c.path)
+func (c *candidate) find(in *dirfd.Cursor) (dirfd.Node, error) {
+	n, err := in.Find(c.path)
 	if err == nil && (n.Kind != c.kind || n.Sum != c.linkSum) {
-		err = errChanging
+		err = dirfd.ErrChanging
 	}
 	return n, err
 }
@@ -29,10 +32,10 @@ func (c *candidate) find(in *cursor) (node, error) {
 // before anything is copied.
 type scanner struct {
 	*planner
-	trees   []*cursor
+	trees   []*dirfd.Cursor
 	ignorer *ignorer
-	present map[*state]bool // the states of the base whose paths are not to be removed
-	kept    map[string]bool // not ignored, whatever the rules say
+	present map[*dirfd.State]bool // the states of the base whose paths are not to be removed
+	kept    map[string]bool       // not ignored, whatever the rules say
 	// ignored has the paths that the rules match. collapsed has the same, except that a new directory with nothing else
 	// stands for all that is in it. A directory's path ends with a slash.
 	ignored, collapsed []string
@@ -40,7 +43,7 @@ type scanner struct {
 
 // openWork makes a work directory the source, and its manifest the base.
 func (p *planner) openWork() (err error) {
-	if p.source, err = p.volume.open(p.Content, p.Directory); isAbsent(err) {
+	if p.source, err = p.volume.Open(p.Content, p.Directory); faults.IsAbsent(err) {
 		return p.directoryGone()
 	} else if err != nil {
 		return err
@@ -48,7 +51,7 @@ func (p *planner) openWork() (err error) {
 	if err := p.readManifestOf(p.Directory, p.base); err != nil {
 		return err
 	}
-	p.texts = p.openTexts(textsOf(p.Directory, p.base.manifestHeader))
+	p.texts = p.openTexts(textsOf(p.Directory, p.base.Header))
 	if p.earlier, err = p.readEarlier(p.base.Revision); err != nil || !p.proposes() {
 		return err
 	}
@@ -84,11 +87,11 @@ func (p *planner) scan(ctx context.Context, kept map[string]bool) (*scanner, err
 		return nil, err
 	}
 	defer ignorer.close()
-	source := &cursor{root: p.source}
-	defer source.close()
+	source := &dirfd.Cursor{Root: p.source}
+	defer source.Close()
 	s := &scanner{
-		planner: p, trees: []*cursor{source, &p.project}, ignorer: ignorer, kept: kept,
-		present: make(map[*state]bool, len(p.base.states)),
+		planner: p, trees: []*dirfd.Cursor{source, &p.project}, ignorer: ignorer, kept: kept,
+		present: make(map[*dirfd.State]bool, len(p.base.States)),
 	}
 	if err := s.walk(ctx, p.source, ".", false); err != nil {
 		return nil, err
@@ -102,16 +105,16 @@ func (p *planner) excludes(at string) bool {
 	if p.selected != nil {
 		return !p.selected[at]
 	}
-	return isExcluded(at, p.Exclude) && !p.undecided[at]
+	return relpath.IsExcluded(at, p.Exclude) && !p.undecided[at]
 }
 
 func (p *promotion) directoryGone() error {
-	return refuse(task.ReasonFilesGone, "the directory %s is no longer on the workspace volume: acquire a new sandbox", quote(p.Directory))
+	return faults.Refuse(task.ReasonFilesGone, "the directory %s is no longer on the workspace volume: acquire a new sandbox", relpath.Quote(p.Directory))
 }
 
 // walk visits what is in a directory. If that may have moved, no file in it is judged by its times.
-func (s *scanner) walk(ctx context.Context, d dir, at string, moved bool) error {
-	return d.each(ctx, func(name string) error {
+func (s *scanner) walk(ctx context.Context, d dirfd.Dir, at string, moved bool) error {
+	return d.Each(ctx, func(name string) error {
 		p := path.Join(at, name)
 		if s.excludes(p) {
 			return nil
@@ -120,54 +123,54 @@ func (s *scanner) walk(ctx context.Context, d dir, at string, moved bool) error 
 	})
 }
 
-func (s *scanner) visit(ctx context.Context, d dir, name, p string, moved bool) error {
-	n, err := d.find(name)
-	if err != nil || n.Kind == kindNone {
+func (s *scanner) visit(ctx context.Context, d dirfd.Dir, name, p string, moved bool) error {
+	n, err := d.Find(name)
+	if err != nil || n.Kind == dirfd.KindNone {
 		return err
 	}
-	base := s.base.get(p)
-	if base.Kind == kindNone && !s.undecided[p] && !s.kept[p] {
-		if ignored, err := s.ignorer.ignores(p, n.state); err != nil {
+	base := s.base.Get(p)
+	if base.Kind == dirfd.KindNone && !s.undecided[p] && !s.kept[p] {
+		if ignored, err := s.ignorer.ignores(p, n.State); err != nil {
 			return err
 		} else if ignored {
 			return s.addIgnored(p, n.Kind)
 		}
 	}
-	if err := s.quotas.addPath(p, n.state); err != nil {
+	if err := s.quotas.addPath(p, n.State); err != nil {
 		return err
 	}
-	s.present[s.base.states[p]] = true
-	moved = moved || n.mayHaveMoved(base)
+	s.present[s.base.States[p]] = true
+	moved = moved || n.MayHaveMoved(base)
 	switch {
-	case isGit(name):
+	case relpath.IsGit(name):
 		if isUnusedBaseline(n) || gitFingerprint(ctx, d, name) == base.Sum {
 			return nil
 		}
 		return errGit
-	case !isPlain(name):
+	case !relpath.IsPlain(name):
 		return errName
-	case n.Kind == kindSpecial:
+	case n.Kind == dirfd.KindSpecial:
 		return errSpecial
-	case n.unchangedSince(base) && (!moved || n.Kind == kindLink):
-	case n.Kind == kindLink && !(&linkCheck{trees: s.trees}).staysInside(p, n.target, ""):
+	case n.UnchangedSince(base) && (!moved || n.Kind == dirfd.KindLink):
+	case n.Kind == dirfd.KindLink && !(&linkCheck{trees: s.trees}).staysInside(p, n.Target, ""):
 		return errLink
 	default:
 		s.candidates = append(s.candidates, candidate{path: p, kind: n.Kind, size: n.Size, linkSum: n.Sum})
 	}
-	if n.Kind != kindDir {
+	if n.Kind != dirfd.KindDir {
 		return nil
 	}
 	found, ignored := len(s.candidates), len(s.collapsed)
-	err = n.inside(func(sub dir) error { return s.walk(ctx, sub, p, moved) })
-	if base.Kind == kindNone && len(s.candidates) == found && len(s.collapsed) > ignored {
+	err = n.Inside(func(sub dirfd.Dir) error { return s.walk(ctx, sub, p, moved) })
+	if base.Kind == dirfd.KindNone && len(s.candidates) == found && len(s.collapsed) > ignored {
 		s.candidates = s.candidates[:found-1] // A new directory with nothing but ignored files is left out with them.
 		s.collapsed = append(s.collapsed[:ignored], p+"/")
 	}
 	return err
 }
 
-func (s *scanner) addIgnored(p string, k kind) error {
-	if k == kindDir {
+func (s *scanner) addIgnored(p string, k dirfd.Kind) error {
+	if k == dirfd.KindDir {
 		p += "/"
 	}
 	s.ignored = append(s.ignored, p)
@@ -177,15 +180,15 @@ func (s *scanner) addIgnored(p string, k kind) error {
 
 // findRemoved adds the paths of the base that the walk would have seen, if they were still there.
 func (s *scanner) findRemoved() {
-	for p, base := range s.base.states {
-		if !s.present[base] && (isGit(path.Base(p)) || s.excludes(p) || s.isSkipped(p)) {
-			base.Verified = unverified // Its directory may have moved, which the next manifest no longer shows.
-			for above := range upwards(p) {
-				s.present[s.base.states[above]] = true
+	for p, base := range s.base.States {
+		if !s.present[base] && (relpath.IsGit(path.Base(p)) || s.excludes(p) || s.isSkipped(p)) {
+			base.Verified = dirfd.Unverified // Its directory may have moved, which the next manifest no longer shows.
+			for above := range relpath.Upwards(p) {
+				s.present[s.base.States[above]] = true
 			}
 		}
 	}
-	for p, base := range s.base.states {
+	for p, base := range s.base.States {
 		if !s.present[base] {
 			s.candidates = append(s.candidates, candidate{path: p})
 		}
@@ -204,7 +207,7 @@ func (p *planner) skipOn(at string, err error) error {
 }
 
 func (p *planner) isSkipped(at string) bool {
-	for above := range upwards(at) {
+	for above := range relpath.Upwards(at) {
 		if p.skipped[above] != nil {
 			return true
 		}

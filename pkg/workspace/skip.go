@@ -14,6 +14,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/dirfd"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/faults"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/relpath"
 )
 
 // Why a path is left out. The texts are the notes of the listed changes.
@@ -29,18 +32,18 @@ var (
 // skipNote returns the note for an error that leaves out one path, and "" for any other error.
 func skipNote(err error) string {
 	switch {
-	case is(err, errGit, errRepository, errSpecial, errName, errLink, errDeclined, errLeftOut):
+	case faults.Is(err, errGit, errRepository, errSpecial, errName, errLink, errDeclined, errLeftOut):
 		return err.Error()
-	case is(err, errChanging):
+	case faults.Is(err, dirfd.ErrChanging):
 		return "it kept changing while it was read: stop the process that writes to it, and try again"
-	case is(err, unix.EACCES):
+	case faults.Is(err, unix.EACCES):
 		return "user 65532 may not read it: change its mode"
 	}
 	return ""
 }
 
 func skippedChange(p, note string) task.Change {
-	return task.Change{Path: printable(p), Action: task.ActionSkipped, Note: note}
+	return task.Change{Path: relpath.Printable(p), Action: task.ActionSkipped, Note: note}
 }
 
 // omissions describes what a plan or a proposal leaves out.
@@ -60,12 +63,12 @@ type omissions struct {
 func (o *omissions) add(causes map[string]error) {
 	var first, rest []string
 	for _, at := range slices.Sorted(maps.Keys(causes)) {
-		if is(causes[at], errChanging, unix.EACCES) {
+		if faults.Is(causes[at], dirfd.ErrChanging, unix.EACCES) {
 			first = append(first, at)
 		} else {
 			rest = append(rest, at)
 		}
-		if is(causes[at], errLeftOut) {
+		if faults.Is(causes[at], errLeftOut) {
 			o.LeftOutCount++
 		}
 	}
@@ -79,7 +82,7 @@ func (o *omissions) add(causes map[string]error) {
 // linkCheck finds out where a link would lead, without following it. After a promotion each path on its way can hold what the
 // directory has there or what the project has, so the link must stay inside with either.
 type linkCheck struct {
-	trees []*cursor
+	trees []*dirfd.Cursor
 	hops  int
 }
 
@@ -90,24 +93,24 @@ const maxHops = 40
 func (c *linkCheck) staysInside(p, target, rest string) bool {
 	up, down := splitTarget(target)
 	// Where a/.. leads depends on what a is, which can change later.
-	if c.hops++; c.hops > maxHops || !isPlain(target) || path.IsAbs(target) || slices.Contains(down, "..") {
+	if c.hops++; c.hops > maxHops || !relpath.IsPlain(target) || path.IsAbs(target) || slices.Contains(down, "..") {
 		return false
 	}
 	start, resolved := path.Join(path.Dir(p), up), path.Join(path.Dir(p), target, rest)
-	if names := segments(resolved); !fs.ValidPath(resolved) || len(names) > maxDepth || slices.ContainsFunc(names, isGit) {
+	if names := relpath.Segments(resolved); !fs.ValidPath(resolved) || len(names) > maxDepth || slices.ContainsFunc(names, relpath.IsGit) {
 		return false
 	}
-	for via := range upwards(resolved) {
+	for via := range relpath.Upwards(resolved) {
 		if via == start { // The directories above a link are real ones, wherever it is placed.
 			break
 		}
 		checked := ""
 		for _, tree := range c.trees {
-			n, err := tree.find(via)
-			if err != nil || n.Kind == kindLink && n.target != checked && !c.staysInside(via, n.target, resolved[len(via):]) {
+			n, err := tree.Find(via)
+			if err != nil || n.Kind == dirfd.KindLink && n.Target != checked && !c.staysInside(via, n.Target, resolved[len(via):]) {
 				return false
 			}
-			checked = n.target
+			checked = n.Target
 		}
 	}
 	return true
@@ -122,11 +125,11 @@ func splitTarget(target string) (up string, down []string) {
 }
 
 // isUnusedBaseline reports whether the tool server has made a repository, and it has none of the agent's commits.
-func isUnusedBaseline(repository node) (unused bool) {
-	_ = repository.inside(func(d dir) error { // if this fails, it is listed as skipped
-		marker, markerErr := d.find(task.BaselineMarker)
-		reflog, reflogErr := d.find("logs")
-		unused = markerErr == nil && reflogErr == nil && marker.Kind == kindFile && reflog.Kind == kindNone
+func isUnusedBaseline(repository dirfd.Node) (unused bool) {
+	_ = repository.Inside(func(d dirfd.Dir) error { // if this fails, it is listed as skipped
+		marker, markerErr := d.Find(task.BaselineMarker)
+		reflog, reflogErr := d.Find("logs")
+		unused = markerErr == nil && reflogErr == nil && marker.Kind == dirfd.KindFile && reflog.Kind == dirfd.KindNone
 		return nil
 	})
 	return unused
@@ -134,23 +137,23 @@ func isUnusedBaseline(repository node) (unused bool) {
 
 // gitFingerprint changes when an agent commits, or edits hooks or configuration, but not when it only looks at the repository. It decides
 // no more than whether .git is listed as skipped, so it ignores errors and looks at a bounded number of names.
-func gitFingerprint(ctx context.Context, parent dir, name string) string {
+func gitFingerprint(ctx context.Context, parent dirfd.Dir, name string) string {
 	var sum, count uint32
-	var visit func(d dir, name string, depth int) error
-	visit = func(d dir, name string, depth int) error {
+	var visit func(d dirfd.Dir, name string, depth int) error
+	visit = func(d dirfd.Dir, name string, depth int) error {
 		if count++; count > 10000 || depth > maxDepth {
 			return fs.SkipAll
 		}
-		n, err := d.find(name)
+		n, err := d.Find(name)
 		if err != nil || name == "objects" || name == "index" {
 			return err
 		}
 		sum += crc32.ChecksumIEEE(fmt.Append(nil, name, n.Size, n.Modified, n.Sum)) // A sum does not depend on the order of the names.
-		if n.Kind != kindDir {
+		if n.Kind != dirfd.KindDir {
 			return nil
 		}
-		return n.inside(func(sub dir) error {
-			return sub.each(ctx, func(name string) error { return visit(sub, name, depth+1) })
+		return n.Inside(func(sub dirfd.Dir) error {
+			return sub.Each(ctx, func(name string) error { return visit(sub, name, depth+1) })
 		})
 	}
 	_ = visit(parent, name, 0)

@@ -7,6 +7,9 @@ import (
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/dirfd"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/faults"
 )
 
 const (
@@ -28,11 +31,11 @@ func (p *planner) stageAll(ctx context.Context) error {
 		firstSlot := p.slots
 		p.slots += len(batch)
 		running.Go(func() {
-			w := &stager{planner: p, from: cursor{root: p.source}, to: cursor{root: p.project.root}, heads: map[string]headState{}}
-			defer w.from.close()
-			defer w.to.close()
+			w := &stager{planner: p, from: dirfd.Cursor{Root: p.source}, to: dirfd.Cursor{Root: p.project.Root}, heads: map[string]headState{}}
+			defer w.from.Close()
+			defer w.to.Close()
 			for i := 0; i < len(batch) && ctx.Err() == nil; i++ {
-				err := retryChanging(func() error { return w.stage(ctx, &batch[i], firstSlot+i) })
+				err := dirfd.RetryChanging(func() error { return w.stage(ctx, &batch[i], firstSlot+i) })
 				if err := p.skipOn(batch[i].path, err); err != nil {
 					stop(err)
 				}
@@ -46,8 +49,8 @@ func (p *planner) stageAll(ctx context.Context) error {
 // stager is one of the workers that read the candidates.
 type stager struct {
 	*planner
-	from, to                    cursor
-	sourceReader, projectReader reader
+	from, to                    dirfd.Cursor
+	sourceReader, projectReader dirfd.Reader
 	heads                       map[string]headState // by directory of the project
 }
 
@@ -58,58 +61,58 @@ func (w *stager) stage(ctx context.Context, c *candidate, slot int) error {
 		return err
 	}
 	w.mutex.Lock()
-	base, err := w.base.get(c.path), w.quotas.bytes.add(c.path, n.Size-c.size) // The file may have grown since it was counted.
+	base, err := w.base.Get(c.path), w.quotas.bytes.add(c.path, n.Size-c.size) // The file may have grown since it was counted.
 	w.mutex.Unlock()
 	if c.size = n.Size; err != nil {
 		return err
 	}
-	if err := w.sourceReader.sum(ctx, &n); err != nil {
+	if err := w.sourceReader.Sum(ctx, &n); err != nil {
 		return err
 	}
-	if n.equals(base) {
-		return w.record(c.path, n.state, nil)
+	if n.Equals(base) {
+		return w.record(c.path, n.State, nil)
 	}
-	now, err := w.readProject(ctx, c.path, base, n.state)
+	now, err := w.readProject(ctx, c.path, base, n.State)
 	if err != nil {
 		return err
 	}
-	if now.equals(n.state) {
-		return w.record(c.path, n.state, nil)
+	if now.Equals(n.State) {
+		return w.record(c.path, n.State, nil)
 	}
-	if w.isDeclined(c.path, n.state) {
-		if n.isLeaf() || base.isLeaf() {
+	if w.isDeclined(c.path, n.State) {
+		if n.IsLeaf() || base.IsLeaf() {
 			return errDeclined
 		}
 		return nil
 	}
-	a := n.accessReplacing(now)
+	a := n.AccessReplacing(now)
 	if c.undoes != nil {
-		a = n.exactAccess()
+		a = n.ExactAccess()
 	} else if err := w.checkRepository(ctx, c.path, &n); err != nil {
 		return err
 	}
-	s := &step{Path: c.path, Slot: slot, Before: now, After: state{Kind: n.Kind, Mode: a.mode, Size: n.Size, Sum: n.Sum},
+	s := &step{Path: c.path, Slot: slot, Before: now, After: dirfd.State{Kind: n.Kind, Mode: a.Mode, Size: n.Size, Sum: n.Sum},
 		base: base, undoes: c.undoes}
 	if !w.Overwrite {
-		s.Conflict = conflictOf(base, now, n.state)
+		s.Conflict = conflictOf(base, now, n.State)
 	}
 	merged, err := w.merge(ctx, s, &n)
 	switch {
 	case err != nil:
-	case s.Merged && s.After.equals(s.Before): // The project has the agent's changes, and more.
+	case s.Merged && s.After.Equals(s.Before): // The project has the agent's changes, and more.
 		s = nil
 	case s.Merged:
-		err = w.stageMerged(s, merged, a.group)
-	case n.isLeaf() && !w.Preview:
-		err = w.sourceReader.copy(ctx, &n, w.staged, s.slotName(), a)
+		err = w.stageMerged(s, merged, a.Group)
+	case n.IsLeaf() && !w.Preview:
+		err = w.sourceReader.Copy(ctx, &n, w.staged, s.slotName(), a)
 	}
 	if err != nil {
 		return err
 	}
-	return w.record(c.path, n.state, s)
+	return w.record(c.path, n.State, s)
 }
 
-func (w *stager) findSource(c *candidate) (node, error) {
+func (w *stager) findSource(c *candidate) (dirfd.Node, error) {
 	if c.undoes != nil {
 		return c.undoes.findReplaced(w.source)
 	}
@@ -117,39 +120,39 @@ func (w *stager) findSource(c *candidate) (node, error) {
 }
 
 // isDeclined reports whether a reviewer has decided against exactly this state of a path in the work directory.
-func (p *planner) isDeclined(at string, source state) bool {
+func (p *planner) isDeclined(at string, source dirfd.State) bool {
 	if p.Directory == "" || p.proposes() && p.IncludeDeclined || p.undecided[at] {
 		return false
 	}
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
-	declined := p.base.proposed[at]
-	return declined != nil && declined.equals(source)
+	declined := p.base.Proposed[at]
+	return declined != nil && declined.Equals(source)
 }
 
 // readProject returns what the project holds at a path. A file that cannot be read, or is being written, gets no checksum. It then
 // equals nothing, and is a conflict.
-func (w *stager) readProject(ctx context.Context, at string, base, wanted state) (state, error) {
-	n, err := w.to.find(at)
-	if isDenied(err) {
-		return state{}, projectNotWritable(err)
+func (w *stager) readProject(ctx context.Context, at string, base, wanted dirfd.State) (dirfd.State, error) {
+	n, err := w.to.Find(at)
+	if faults.IsDenied(err) {
+		return dirfd.State{}, projectNotWritable(err)
 	}
-	if err == nil && (n.mayEqual(base) || n.mayEqual(wanted)) {
-		err = w.projectReader.sum(ctx, &n)
+	if err == nil && (n.MayEqual(base) || n.MayEqual(wanted)) {
+		err = w.projectReader.Sum(ctx, &n)
 	}
 	n.Verified = w.began
-	return n.state, ignore(err, errChanging, unix.EACCES)
+	return n.State, faults.Ignore(err, dirfd.ErrChanging, unix.EACCES)
 }
 
 // record notes what the source holds at a path, and the step that brings it into the project, if one is needed.
-func (p *planner) record(at string, source state, s *step) error {
+func (p *planner) record(at string, source dirfd.State, s *step) error {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	source.Verified = p.began
 	if p.Directory != "" {
-		delete(p.base.proposed, at)
+		delete(p.base.Proposed, at)
 	}
-	if p.base.set(at, source); s == nil {
+	if p.base.Set(at, source); s == nil {
 		return nil
 	}
 	p.steps[at] = s
@@ -168,17 +171,17 @@ const (
 )
 
 // conflictOf says why the project may not go from now to wanted, or returns "".
-func conflictOf(base, now, wanted state) string {
+func conflictOf(base, now, wanted dirfd.State) string {
 	switch {
-	case now.equals(base):
+	case now.Equals(base):
 		return ""
-	case now.Kind == kindNone && base.isLeaf() && wanted.isLeaf():
+	case now.Kind == dirfd.KindNone && base.IsLeaf() && wanted.IsLeaf():
 		return conflictRemoved
-	case now.Kind == kindNone: // Both sides removed it, and the source has something of another kind there now.
+	case now.Kind == dirfd.KindNone: // Both sides removed it, and the source has something of another kind there now.
 		return ""
-	case wanted.Kind == kindNone:
+	case wanted.Kind == dirfd.KindNone:
 		return conflictStays
-	case base.Kind == kindNone:
+	case base.Kind == dirfd.KindNone:
 		return conflictAdded
 	}
 	return conflictChanged

@@ -9,6 +9,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/dirfd"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/faults"
+	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/manifestfile"
 	"github.com/altairalabs/omnia-sandboxes/pkg/workspace/internal/merge"
 )
 
@@ -24,26 +27,26 @@ const (
 type texts struct{ file *os.File }
 
 // textsOf returns the directory and the name of the texts of a work directory's manifest.
-func textsOf(directory string, header manifestHeader) (folder, name string) {
-	return path.Join(manifestsOf(directory), draftOf(path.Base(directory))), cmp.Or(header.Texts, textsFile)
+func textsOf(directory string, header manifestfile.Header) (folder, name string) {
+	return path.Join(manifestfile.DirectoryOf(directory), draftOf(path.Base(directory))), cmp.Or(header.Texts, textsFile)
 }
 
 // openTexts returns nil if the texts cannot be read.
 func (p *promotion) openTexts(folder, name string) *texts {
-	d, err := p.volume.open(p.Content, folder)
+	d, err := p.volume.Open(p.Content, folder)
 	if err != nil {
 		return nil
 	}
-	defer d.close()
-	file, err := d.openFile(name, unix.O_RDONLY)
+	defer d.Close()
+	file, err := d.OpenFile(name, unix.O_RDONLY)
 	if err != nil {
 		return nil
 	}
 	return &texts{file}
 }
 
-func extendTexts(in dir, name string) (*texts, error) {
-	file, err := in.openFile(name, unix.O_WRONLY|unix.O_CREAT)
+func extendTexts(in dirfd.Dir, name string) (*texts, error) {
+	file, err := in.OpenFile(name, unix.O_WRONLY|unix.O_CREAT)
 	if err != nil {
 		return nil, err
 	}
@@ -69,53 +72,53 @@ func (t *texts) add(content []byte) (int64, error) {
 }
 
 // addFile saves a file's content, unless that no longer has the node's checksum.
-func (t *texts) addFile(ctx context.Context, r *reader, n *node) (int64, error) {
-	if t == nil || !mayMerge(n.state) {
+func (t *texts) addFile(ctx context.Context, r *dirfd.Reader, n *dirfd.Node) (int64, error) {
+	if t == nil || !mayMerge(n.State) {
 		return 0, nil
 	}
-	content, err := r.content(ctx, n)
+	content, err := r.Content(ctx, n)
 	if err != nil {
-		return 0, ignore(err, errChanging, unix.EACCES)
+		return 0, faults.Ignore(err, dirfd.ErrChanging, unix.EACCES)
 	}
 	return t.add(content)
 }
 
 // get returns the content of a state, if it has been saved.
-func (t *texts) get(s state) ([]byte, bool) {
+func (t *texts) get(s dirfd.State) ([]byte, bool) {
 	if t == nil || s.Text <= 0 {
 		return nil, false
 	}
 	content := make([]byte, s.Size)
 	_, err := t.file.ReadAt(content, s.Text-1)
-	return content, err == nil && checksum(string(content)) == s.Sum
+	return content, err == nil && dirfd.Checksum(string(content)) == s.Sum
 }
 
 // saveTexts saves the text files of a work directory's next manifest that are new in it.
-func (p *promotion) saveTexts(ctx context.Context, directory string, next *manifest) error {
-	source, err := p.volume.open(p.Content, p.sourcePath())
+func (p *promotion) saveTexts(ctx context.Context, directory string, next *manifestfile.Manifest) error {
+	source, err := p.volume.Open(p.Content, p.sourcePath())
 	if err != nil {
 		return err
 	}
-	defer source.close()
-	folder, name := textsOf(directory, next.manifestHeader)
-	d, err := p.volume.ensure(p.Content, folder)
+	defer source.Close()
+	folder, name := textsOf(directory, next.Header)
+	d, err := p.volume.Ensure(p.Content, folder)
 	if err != nil {
 		return err
 	}
-	defer d.close()
+	defer d.Close()
 	saved, err := extendTexts(d, name)
 	if err != nil {
 		return err
 	}
 	defer saved.close()
-	tree, r := &cursor{root: source}, &reader{}
-	defer tree.close()
-	for at, s := range next.states {
-		if s.Kind != kindFile || s.Text != 0 {
+	tree, r := &dirfd.Cursor{Root: source}, &dirfd.Reader{}
+	defer tree.Close()
+	for at, s := range next.States {
+		if s.Kind != dirfd.KindFile || s.Text != 0 {
 			continue
 		}
-		n, err := tree.find(at)
-		if err != nil || !n.mayEqual(*s) {
+		n, err := tree.Find(at)
+		if err != nil || !n.MayEqual(*s) {
 			continue
 		}
 		n.Sum = s.Sum
