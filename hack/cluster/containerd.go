@@ -2,9 +2,11 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
+	"path/filepath"
 	"strings"
 
 	"github.com/altairalabs/omnia-sandboxes/hack/cluster/info"
@@ -79,6 +81,33 @@ func (n node) importImage(tarball string) error {
 		err := images("tag", "--local", "--skip-reference-check", reference, id.String())
 		if err != nil && !strings.Contains(err.Error(), "already exists") {
 			return fmt.Errorf("naming %s by its ID on node %s: %w", reference, n.name, err)
+		}
+	}
+	return nil
+}
+
+// load imports image tarballs on every real node.
+func load(l layout, p *progress, tarballs []string) error {
+	have, err := info.Load(l.dir())
+	if err != nil {
+		return err
+	}
+	if !have.RealNode {
+		return errors.New("the cluster has no real node to load images on: run `go run ./hack/cluster up`")
+	}
+	c := startedCluster(l, p, have)
+	for _, tarball := range tarballs {
+		if err := p.step(filepath.Base(tarball), func() error { return c.loadImage(tarball) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *cluster) loadImage(tarball string) error {
+	for _, n := range c.nodes() {
+		if err := n.importImage(tarball); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -535,3 +536,83 @@ type SandboxProxyOptions struct {
 	// +optional
 	Path string `json:"path,omitempty"`
 }
+
+// MaxGroupMembers is the size limit of a group.
+const MaxGroupMembers = 16
+
+// SandboxGroup describes sandboxes of one runtime and session that reach each other, and that start and end together.
+type SandboxGroup struct {
+	// members are its sandboxes (at most 16). Each is acquired separately, with the same list. None starts until all
+	// have been asked for.
+	// +listType=atomic
+	Members []GroupMember `json:"members"`
+}
+
+// GroupMember is one sandbox of a group.
+type GroupMember struct {
+	// name is the instance in the member's handle, and the host name by which other members reach it.
+	Name string `json:"name"`
+	// networks are the networks that it joins (at most 16). Members that share one reach each other by TCP and UDP, on
+	// every port except the tool server's.
+	// +optional
+	// +listType=atomic
+	Networks []MemberNetwork `json:"networks,omitempty"`
+}
+
+// MemberNetwork is a network that a member joins.
+type MemberNetwork struct {
+	// name identifies the network within the group.
+	Name string `json:"name"`
+	// aliases are further host names of the member on this network. Those of a group may have 4 KiB in total.
+	// +optional
+	// +listType=atomic
+	Aliases []string `json:"aliases,omitempty"`
+}
+
+// GroupMembership identifies a Sandbox's group, and its role in it.
+type GroupMembership struct {
+	SandboxGroup `json:",inline"`
+	// uid is derived from the UIDs of all members' claims, so no later claim can join the group.
+	UID types.UID `json:"uid"`
+	// member is the name of this member.
+	Member string `json:"member"`
+}
+
+// ToConfirm returns those of the settings that the response to an acquire confirms; nil if none of them is set.
+func (s *SandboxSettings) ToConfirm() *SandboxSettings {
+	if s == nil {
+		return nil
+	}
+	confirmed := &SandboxSettings{
+		Image: s.Image, CPU: s.CPU, Memory: s.Memory, Disk: s.Disk, NoNetwork: s.NoNetwork, Snapshot: s.Snapshot,
+		SharedMemory: s.SharedMemory, Hosts: s.Hosts, Group: s.Group, Volumes: s.Volumes, GPUs: s.GPUs,
+		Project: s.Project,
+	}
+	if equality.Semantic.DeepEqual(confirmed, &SandboxSettings{}) {
+		return nil
+	}
+	return confirmed
+}
+
+// VisibleGPUs is the variable by which NVIDIA's container runtime gives a container GPUs, whatever its pod has requested.
+const VisibleGPUs = "NVIDIA_VISIBLE_DEVICES"
+
+// GPUCount returns how many GPUs a Sandbox with this copy of its class has.
+func (s *SandboxClassSpec) GPUCount() int64 {
+	if s.GPUs == nil {
+		return 0
+	}
+	return s.Resources.Limits.Name(s.GPUs.Resource, resource.DecimalSI).Value()
+}
+
+// Group returns the group that the claim was acquired for; nil if there is none.
+func (c *SandboxClaim) Group() *SandboxGroup {
+	if c.Spec.Settings == nil {
+		return nil
+	}
+	return c.Spec.Settings.Group
+}
+
+// IsE2BPort reports whether E2B's SDKs reach a sandbox's commands and files, or its code, by this port's preview
+// address. Such a port has no preview.
+func IsE2BPort(port int32) bool { return port == 49983 || port == 49999 }

@@ -74,3 +74,43 @@ func readyCondition(node *corev1.Node) bool {
 	}
 	return false
 }
+
+// kubeProxy makes Services reachable, from pods and from the machine itself.
+func (n node) kubeProxy() (component, error) {
+	err := n.writeConfig("kube-proxy.yaml", map[string]any{
+		"Kubeconfig":    n.kubeconfig("kube-proxy"),
+		"PodCIDR":       podCIDR,
+		"NodeName":      n.name,
+		"HealthAddress": n.healthAddress(),
+		"HealthPort":    kubeProxyHealthPort,
+		"MetricsPort":   kubeProxyMetricsPort,
+	})
+	if err != nil {
+		return component{}, err
+	}
+	return component{
+		name:  n.own("kube-proxy"),
+		args:  []string{"--config=" + n.config("kube-proxy.yaml")},
+		ready: n.healthy(fmt.Sprintf("http://%s:%d/healthz", n.healthAddress(), kubeProxyHealthPort), "", ""),
+	}, nil
+}
+
+// kubeRouter enforces NetworkPolicy, and does nothing else of what it could.
+func (n node) kubeRouter() component {
+	return component{
+		name: n.own("kube-router"),
+		args: []string{
+			"--kubeconfig=" + n.kubeconfig("kube-router"),
+			"--hostname-override=" + n.name,
+			"--run-firewall=true",
+			"--run-router=false",
+			"--run-service-proxy=false",
+			"--run-loadbalancer=false",
+			"--service-cluster-ip-range=" + serviceCIDR,
+			"--health-port=0", // It would listen on every address.
+		},
+		ready: func(context.Context) error {
+			return n.exec("", "iptables", "--wait", "--list-rules", "KUBE-ROUTER-FORWARD")
+		},
+	}
+}
