@@ -17,8 +17,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/keys"
 )
 
-// dropped are the fields that today's types no longer have, by fixture and resource. They described a sandbox's Deployment, and are listed in
-// docs/operate/upgrade.md.
+// dropped are the fields that today's types no longer have, by fixture and resource. They described a sandbox's
+// Deployment, and are listed in CHANGELOG.md.
 var dropped = map[string][]string{"format-1 sandboxclaims": {".status.class", ".status.deployment"}}
 
 // leaves returns each value of a JSON document by its path.
