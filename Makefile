@@ -108,7 +108,6 @@ $(filter-out test-oldest-kubernetes test-services,$(FOLDER_SUITES)): test-%: tes
 test-approval test-full-root test-groups test-hosts test-images test-reuse test-smoke test-snapshots test-templates test-volumes: SUITE_ARGS := -parallel=4
 test-install: SUITE_ARGS := ./test/monitoring -p=1
 test-network test-work: SUITE_ARGS := -parallel=3
-test-upgrade-format-%: SUITE_ARGS := -earlier
 
 # The suites of make test, beside verify-quick.
 
@@ -130,7 +129,7 @@ test-smoke: ## Make one pass through the installed product, in real pods
 
 .PHONY: test-formats
 test-formats: test-cluster ## Open and use what earlier versions have stored
-	$(SUITE) ./test/formats $(NO_RECORD)
+	$(SUITE) ./test/formats/... $(NO_RECORD)
 
 # The further suites of make test-full.
 
@@ -229,9 +228,7 @@ test-oldest-kubernetes: ## Run the smoke test, full root, reuse and a snapshot o
 test-doctor: ## Run kubectl sandbox doctor on a healthy installation and on broken ones
 test-ha: ## Roll three replicas out and back, and stop their leader, while acquires run
 test-install: ## Test the overlays and their components, a backup and its restore, and the monitoring
-
-.PHONY: test-upgrade
-test-upgrade: $(filter test-upgrade-format-%,$(FOLDER_SUITES)) ## Upgrade a running installation of each release, which it builds from git's history (test-upgrade-format-N: of one)
+test-upgrade: ## Upgrade a running installation of the last release, which it builds from git's history, and go back
 
 .PHONY: test-nodes
 test-nodes: test-prepare ## Test the installed server on a side cluster with two real nodes and DNS (ONLY=pattern of test names)

@@ -26,7 +26,7 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-          fetch-depth: 0 # the upgrade tests build earlier releases
+          fetch-depth: 0 # test-upgrade builds the last release
       - name: Let git read a checkout that another user owns
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: Share the mounts, as the kubelet expects

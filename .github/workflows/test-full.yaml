@@ -68,11 +68,6 @@ jobs:
           - test-snapshots
           - test-reuse
           - test-handovers
-          - test-upgrade-format-1
-          - test-upgrade-format-2
-          - test-upgrade-format-3
-          - test-upgrade-format-4
-          - test-upgrade-format-5
-          - test-upgrade-format-6
+          - test-upgrade
           - test-webapps
           - verify-slow

@@ -1,9 +1,8 @@
-package upgradeformat3
+package upgrade
 
 import (
 	"context"
 	"fmt"
-	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -12,36 +11,32 @@ import (
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 	"github.com/altairalabs/omnia-sandboxes/test/suites/internal/actor"
-	"github.com/altairalabs/omnia-sandboxes/test/suites/internal/upgrade"
 )
 
-// format3 is the commit of the release that stores this format.
-const format3 = "c1ed730"
-
-func TestUpgrade_FromFormat3_SandboxesKeysAndVariablesAreKept_AndItsClientsWork(t *testing.T) {
-	p := upgrade.InstallsEarlier(t, format3)
-	a := initsWithEarlierKey(p.In(t))
+// leavesKeyAndVariables leaves a key, and a running and a suspended sandbox with a sealed variable. check uses them.
+func leavesKeyAndVariables(p actor.Person) (check func()) {
+	a := initsWithKey(p)
 	createsWithVariable(a, "running")
 	suspended := createsWithVariable(a, "suspended")
-	require.NoError(t, suspended.Suspend(t.Context()))
+	require.NoError(a.T, suspended.Suspend(a.T.Context()))
 	read := func(ctx context.Context) (*v1alpha1.Sandbox, error) {
 		return a.SandboxOf(ctx, a.NS, suspended.UID)
 	}
 	atRest := func(s *v1alpha1.Sandbox) bool { return s != nil && s.AtRest() }
-	framework.Eventually(t, framework.GoneTimeout, "the suspended Sandbox is at rest", read, atRest)
-	before := upgrade.RunningSandboxes(a.Person)
-	require.Len(t, before, 1)
-
-	upgrade.UpgradesEverySort(p)
-	assert.Equal(t, before, upgrade.RunningSandboxes(a.Person))
-	for _, session := range []string{"running", "suspended"} {
-		said := a.RunsInSession(session, `printf "$GREETING, "; cat file`)
-		assert.Contains(t, said, fmt.Sprintf("sealed for %[1]s, written by %[1]s", session))
+	framework.Eventually(a.T, framework.GoneTimeout, "the suspended Sandbox is at rest", read, atRest)
+	before := runningSandboxes(a.Person)
+	require.Len(a.T, before, 1)
+	return func() {
+		assert.Equal(a.T, before, runningSandboxes(a.Person))
+		for _, session := range []string{"running", "suspended"} {
+			printed := a.RunsInSession(session, `printf "$GREETING, "; cat file`)
+			assert.Contains(a.T, printed, fmt.Sprintf("sealed for %[1]s, written by %[1]s", session))
+		}
 	}
 }
 
-// initsWithEarlierKey has the earlier plugin create a runtime whose sandboxes can be suspended, and a key for it.
-func initsWithEarlierKey(p actor.Person) actor.Agent {
+// initsWithKey creates a runtime whose sandboxes can be suspended, and a key for it.
+func initsWithKey(p actor.Person) actor.Agent {
 	p.Does("kubectl sandbox init -n $NS --e2b --image $1 --apply", framework.BusyboxImage)
 	a := p.WithToken()
 	a.Token = p.Does(`eval "$(kubectl sandbox key create -n $NS my-agent 2>/dev/null)"; echo "$E2B_API_KEY"`)

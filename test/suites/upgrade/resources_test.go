@@ -1,39 +1,11 @@
-package upgradeformat6
+package upgrade
 
 import (
-	"testing"
-
 	"github.com/stretchr/testify/assert"
 
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 	"github.com/altairalabs/omnia-sandboxes/test/suites/internal/actor"
-	"github.com/altairalabs/omnia-sandboxes/test/suites/internal/upgrade"
 )
-
-// format6 is the commit of 0.6.0, the release that stores this format.
-const format6 = "37399263"
-
-func TestUpgrade_FromFormat6_VolumesNetworksAndHomesAreKept_AlsoOnTheWayBack(t *testing.T) {
-	p := upgrade.InstallsEarlier(t, format6)
-	leavesAll := func() []func() {
-		return []func(){leavesDataVolume(p.In(t)), leavesTransparentNetwork(p.In(t)), leavesHome(p.In(t))}
-	}
-	checks := leavesAll()
-
-	upgrade.UpgradesEverySort(p)
-	p.Does("tar -xzf v0.0.2/kubectl-sandbox_linux_$ARCH.tar.gz")
-	for _, check := range checks {
-		check()
-	}
-
-	checks = leavesAll()
-	upgrade.RollsOutRelease(p, "v0.0.1")
-	p.Does("tar -xzf v0.0.1/kubectl-sandbox_linux_$ARCH.tar.gz")
-	p.Sees("Server Version: v0.0.1", "kubectl sandbox version")
-	for _, check := range checks {
-		check()
-	}
-}
 
 // leavesDataVolume leaves a sandbox that has written to a volume. check reads the file there, and in a new sandbox.
 func leavesDataVolume(p actor.Person) (check func()) {

@@ -1,35 +1,11 @@
-package upgradeformat4
+package upgrade
 
 import (
-	"testing"
-
 	"github.com/stretchr/testify/assert"
 
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 	"github.com/altairalabs/omnia-sandboxes/test/suites/internal/actor"
-	"github.com/altairalabs/omnia-sandboxes/test/suites/internal/upgrade"
 )
-
-// format4 is the commit of the release that stores this format.
-const format4 = "20080774"
-
-func TestUpgrade_FromFormat4_SnapshotsDisksAndProposalsAreKept_AlsoOnTheWayBack(t *testing.T) {
-	p := upgrade.InstallsEarlier(t, format4)
-	p.Does(actor.AwaitStore)
-	checkDisks, checkProject := leavesDisks(p.In(t)), leavesProposal(p.In(t))
-
-	upgrade.UpgradesEverySort(p)
-	p.Does("tar -xzf v0.0.2/kubectl-sandbox_linux_$ARCH.tar.gz")
-	checkDisks()
-	checkProject()
-
-	checkDisks, checkProject = leavesDisks(p.In(t)), leavesProposal(p.In(t))
-	upgrade.RollsOutRelease(p, "v0.0.1")
-	p.Does("tar -xzf v0.0.1/kubectl-sandbox_linux_$ARCH.tar.gz")
-	p.Sees("Server Version: v0.0.1", "kubectl sandbox version")
-	checkDisks()
-	checkProject()
-}
 
 // leavesDisks creates a template, a snapshot, a suspended disk and a running sandbox. check uses them all.
 func leavesDisks(p actor.Person) (check func()) {
@@ -38,7 +14,7 @@ func leavesDisks(p actor.Person) (check func()) {
 	p.Does("kubectl sandbox init -n $NS --snapshots --full-root --image $1 --apply", framework.BusyboxImage)
 	p.WritesDockerfile("FROM " + framework.BusyboxImage + "\nCOPY Dockerfile /\nENV KIND=template\n")
 	p.Does(actor.BuildsApp)
-	suspended := p.KeepsAfter("echo first disk >/tmp/file; mkdir /tmp/sandbox-output; touch /tmp/sandbox-output/log")
+	suspended := p.KeepsAfter("echo first disk >/tmp/file")
 	running := p.KeepsAfter("echo second disk >/tmp/file")
 	p.Does("kubectl sandbox snapshot -n $NS $1 before; kubectl sandbox suspend -n $NS $1", suspended)
 	return func() {

@@ -1,43 +1,16 @@
-package upgradeformat5
+package upgrade
 
 import (
 	"fmt"
-	"testing"
 
 	"github.com/stretchr/testify/assert"
 
 	"github.com/altairalabs/omnia-sandboxes/test/framework"
 	"github.com/altairalabs/omnia-sandboxes/test/suites/internal/actor"
-	"github.com/altairalabs/omnia-sandboxes/test/suites/internal/upgrade"
 )
 
-// format5 is the commit of the release that stores this format.
-const format5 = "8befc828"
-
-func TestUpgrade_FromFormat5_ReusedPodsGroupsAndListsOfHostsAreKept_AlsoOnTheWayBack(t *testing.T) {
-	p := upgrade.InstallsEarlier(t, format5)
-	leavesAll := func() []func() {
-		return []func(){leavesReusedPod(p.In(t)), leavesGroup(p.In(t)), leavesListOfHosts(p.In(t))}
-	}
-	checks := leavesAll()
-
-	upgrade.UpgradesEverySort(p)
-	p.Does("tar -xzf v0.0.2/kubectl-sandbox_linux_$ARCH.tar.gz")
-	for _, check := range checks {
-		check()
-	}
-
-	checks = leavesAll()
-	upgrade.RollsOutRelease(p, "v0.0.1")
-	p.Does("tar -xzf v0.0.1/kubectl-sandbox_linux_$ARCH.tar.gz")
-	p.Sees("Server Version: v0.0.1", "kubectl sandbox version")
-	for _, check := range checks {
-		check()
-	}
-}
-
-// acquires returns the claim of an instance, without waiting for it.
-func acquires(p actor.Person, session, instance, settings string) string {
+// acquiresInstance returns the claim of an instance, without waiting for it.
+func acquiresInstance(p actor.Person, session, instance, settings string) string {
 	body := fmt.Sprintf(`{"spec": {"agentRuntime": "my-agent", "sessionID": %q, "handle": "shell/%s", `+
 		`"waitSeconds": 0, "settings": {%s}}}`, session, instance, settings)
 	return p.Does(`echo "$1" | kubectl create --raw `+actor.ClaimsPath+`/-/acquire -f - |
@@ -74,8 +47,8 @@ func leavesGroup(p actor.Person) (check func()) {
 	p.Does("kubectl sandbox init -n $NS --groups --image $1 --apply", framework.BusyboxImage)
 	const group = `"group": {"members": [{"name": "default", "networks": [{"name": "back"}]},
 		{"name": "web", "networks": [{"name": "back"}]}]}`
-	acquires(p, "group", "default", group)
-	web := acquires(p, "group", "web", group)
+	acquiresInstance(p, "group", "default", group)
+	web := acquiresInstance(p, "group", "web", group)
 	p.Does(awaitClaims)
 	p.RunsIn(web, "mkdir /srv-files; echo served >/srv-files/index.html; httpd -p 8000 -h /srv-files")
 	return func() {
@@ -89,7 +62,7 @@ func leavesGroup(p actor.Person) (check func()) {
 func leavesListOfHosts(p actor.Person) (check func()) {
 	p.Does("kubectl sandbox init -n $NS --allow a.example.com --allow b.example.com --image $1 --apply",
 		framework.BusyboxImage)
-	claim := acquires(p, "listed", "default", `"hosts": {"allow": ["a.example.com"]}`)
+	claim := acquiresInstance(p, "listed", "default", `"hosts": {"allow": ["a.example.com"]}`)
 	p.Does(awaitClaims)
 	return func() {
 		const asks = `kubectl sandbox shell -n $NS $1 -- sh -c "$2"`

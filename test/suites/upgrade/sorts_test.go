@@ -77,8 +77,8 @@ func inPod(p actor.Person, claim *v1alpha1.SandboxClaim, script string) string {
 	return out
 }
 
-// RunningSandboxes describes each Ready Sandbox that is in use by its addresses and its pod, so that any change shows.
-func RunningSandboxes(p actor.Person) []string {
+// runningSandboxes describes each Ready Sandbox that is in use by its addresses and its pod, so that any change shows.
+func runningSandboxes(p actor.Person) []string {
 	all, err := p.Sandbox.SandboxV1alpha1().Sandboxes(p.NS).List(p.T.Context(), metav1.ListOptions{})
 	require.NoError(p.T, err)
 	var out []string

@@ -1,18 +1,16 @@
-package upgradeformat5
+package upgrade
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/altairalabs/omnia-sandboxes/internal/lib/version"
-	"github.com/altairalabs/omnia-sandboxes/test/suites/internal/upgrade"
+	"github.com/altairalabs/omnia-sandboxes/test/suites/internal/actor"
 )
 
 // The URL stays the same while its branch moves, so only the version can tell pip that there is something new.
 func TestPackages_InstalledFromGit_AreUpgraded(t *testing.T) {
-	p := upgrade.WithEarlier(t, format5)
+	p := actor.NewPerson(t)
 	p.Does(`git clone -q --bare "$ROOT" remote.git; git -C remote.git symbolic-ref HEAD refs/heads/moving
 		python3 -m venv venv; echo '{}' >package.json`)
 	installs := func(commit string) string {
@@ -23,8 +21,8 @@ func TestPackages_InstalledFromGit_AreUpgraded(t *testing.T) {
 		return p.Prints(`venv/bin/python -c 'import omnia_sandboxes; print(omnia_sandboxes.__version__)'
 			node -p 'require("omnia-sandboxes/package.json").version'`)
 	}
-	current := strings.TrimPrefix(version.Version, "v")
+	current := p.Prints(`node -p 'require(process.env.ROOT + "/package.json").version'`)
 
-	assert.Equal(t, "0.0.0\n0.0.0", installs(format5))
+	assert.Equal(t, lastVersion+"\n"+lastVersion, installs(lastCommit))
 	assert.Equal(t, current+"\n"+current, installs("HEAD"))
 }

@@ -1,9 +1,9 @@
-// Package upgrade installs an earlier release from git's history, and upgrades it to this tree.
+// Package upgrade installs the last release from git's history, upgrades it to this tree, and goes back. It tests what
+// runs during an upgrade. test/formats tests the stored data of all releases.
 package upgrade
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"strings"
 	"testing"
@@ -16,43 +16,70 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/test/suites/internal/actor"
 )
 
-var fromEarlier = flag.Bool("earlier", false, "build earlier commits from git's history, and upgrade from them")
+// The last release.
+const (
+	lastVersion = "0.6.0"
+	lastCommit  = "37399263"
+)
 
-// WithEarlier returns a person on an empty cluster, in whose folder "earlier" has the files of a commit.
-func WithEarlier(t *testing.T, commit string) actor.Person {
-	p := actor.NewPerson(t)
-	if !*fromEarlier {
-		t.Skip("it builds an earlier commit: run make test-upgrade")
-	}
-	p.Vacate(t)
-	p.Does(`set -o pipefail; mkdir earlier; git -C "$ROOT" archive $1 | tar -xC earlier`, commit)
-	require.NoError(t, p.LoadSampleImages(t.Context()))
-	return p
+// features has a function for each feature that must outlive a change of release. The function uses the feature in the
+// person's namespace, and returns a check to run under the other release.
+var features = []func(actor.Person) (check func()){
+	leavesKeyAndVariables, leavesDisks, leavesProposal, leavesReusedPod, leavesGroup, leavesListOfHosts,
+	leavesDataVolume, leavesTransparentNetwork, leavesHome,
 }
 
-// InstallsEarlier builds and installs a commit as v0.0.1, and builds this tree as v0.0.2.
-func InstallsEarlier(t *testing.T, commit string) actor.Person {
-	p := WithEarlier(t, commit)
+func TestUpgrade_FromTheLastRelease_SandboxesAndTheirDataAreKept_AlsoOnTheWayBack(t *testing.T) {
+	p := installsLastRelease(t)
+	check := leavesAllFeatures(p)
+
+	upgradesEverySort(p)
+	p.Does("tar -xzf v0.0.2/kubectl-sandbox_linux_$ARCH.tar.gz")
+	check()
+
+	check = leavesAllFeatures(p)
+	rollsOut(p, "v0.0.1")
+	p.Does("tar -xzf v0.0.1/kubectl-sandbox_linux_$ARCH.tar.gz")
+	p.Sees("Server Version: v0.0.1", "kubectl sandbox version")
+	check()
+}
+
+func leavesAllFeatures(p actor.Person) (check func()) {
+	var checks []func()
+	for _, leave := range features {
+		checks = append(checks, leave(p.In(p.T)))
+	}
+	return func() {
+		for _, check := range checks {
+			check()
+		}
+	}
+}
+
+// installsLastRelease builds and installs the last release as v0.0.1, and builds this tree as v0.0.2. The person's
+// folder "earlier" has the files of the last release.
+func installsLastRelease(t *testing.T) actor.Person {
+	p := actor.NewPerson(t)
+	p.Vacate(t)
+	require.NoError(t, p.LoadSampleImages(t.Context()))
 	require.NoError(t, p.LoadBusyboxImage(t.Context()))
-	// Without this link, format 3's make browser-image writes its program where it does not look for it.
-	p.Does("ln -s ../../bin earlier/cmd/sandbox-browser/bin")
-	// Earlier releases put this machine's libraries into the browser's image, which only finds Debian's.
-	p.Does(`LD_LIBRARY_PATH=/lib/$(uname -m)-linux-gnu \
-			make -C earlier release browser-image VERSION=v0.0.1 PLATFORMS=linux/$ARCH DIST="$PWD/v0.0.1"
+	p.Does(`set -o pipefail; mkdir earlier; git -C "$ROOT" archive $1 | tar -xC earlier`, lastCommit)
+	p.Does(`make -C earlier release browser-image VERSION=v0.0.1 PLATFORMS=linux/$ARCH DIST="$PWD/v0.0.1"
 		go -C "$ROOT" run ./hack/cluster load "$PWD"/v0.0.1/images/*.tar "$PWD/earlier/bin/sandbox-browser.tar"
 		tar -xzf v0.0.1/kubectl-sandbox_linux_$ARCH.tar.gz`)
 	p.Releases("v0.0.2")
 	p = p.Installs(t, actor.ApplyInstallYAML)
-	p.Does("kubectl delete sbclaim -n $NS --all --cascade=foreground") // that of the greeting would end at any time
+	p.Does(actor.DeleteClaims) // the claim of the greeting would end at any time
+	p.Does(actor.AwaitStore)
 	return p
 }
 
-// UpgradesEverySort upgrades while a sandbox of each sort runs, and checks that they and the earlier clients work.
-func UpgradesEverySort(p actor.Person) {
+// upgradesEverySort upgrades while a sandbox of each sort runs, and checks that they and the earlier clients work.
+func upgradesEverySort(p actor.Person) {
 	t := p.T
 	kept := p.Keeps()
 	sorts := createsEverySort(p)
-	before := RunningSandboxes(p)
+	before := runningSandboxes(p)
 	t.Logf("before the upgrade:\n%s", strings.Join(before, "\n"))
 
 	caller := p.Caller(p.NS)
@@ -63,14 +90,14 @@ func UpgradesEverySort(p actor.Person) {
 		}
 		return err
 	})
-	RollsOutRelease(p, "v0.0.2")
+	rollsOut(p, "v0.0.2")
 	p.Sees("Client Version: v0.0.1\nServer Version: v0.0.2", "kubectl sandbox version")
 	woken := acquires(p, "suspended") // which takes the new leader
 	tally := stop()
 	t.Logf("%d acquires during the upgrade, %d failed; the longest took %s", tally.Count, len(tally.Failures), tally.Longest)
 	assert.Empty(t, tally.Failures)
 
-	assert.Subset(t, RunningSandboxes(p), before)
+	assert.Subset(t, runningSandboxes(p), before)
 	assert.Equal(t, sorts["suspended"].UID, woken.UID)
 	assert.Equal(t, "kept", p.Does("kubectl sandbox shell -n $NS $1 -- cat file", kept))
 	for _, sort := range sortsWithAFile {
@@ -81,8 +108,8 @@ func UpgradesEverySort(p actor.Person) {
 	runsEarlierClients(p.In(t).Inits().WithToken())
 }
 
-// RollsOutRelease replaces the installation with another version, which has a snapshot store.
-func RollsOutRelease(p actor.Person, version string) {
+// rollsOut replaces the installation with another version.
+func rollsOut(p actor.Person, version string) {
 	p.Does(`kubectl apply --server-side --force-conflicts -f $1/omnia-crds.yaml
 		kubectl apply --server-side -f $1/install.yaml
 		for workload in statefulset/sandbox-apiserver deployment/sandbox-gateway; do
