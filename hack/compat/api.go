@@ -2,28 +2,18 @@ package main
 
 import (
 	"context"
-	_ "embed"
 	"encoding/json"
 	"fmt"
 	"go/ast"
-	"go/parser"
-	"go/token"
 	"go/types"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
 )
 
-// apiProbe is compiled against the tree that is read, which may be another release's.
-//
-//go:embed apiprobe/main.go
-var apiProbe []byte
-
 // readAPI reads the schemas of the OpenAPI document, the defaults that the server applies, and the resources that it serves.
 func readAPI(ctx context.Context, root string) (promises, error) {
-	text, err := runProbe(ctx, root)
+	text, err := output(goCommand(ctx, root, "run", "hack/compat/apiprobe/main.go"))
 	if err != nil {
 		return nil, err
 	}
@@ -41,22 +31,8 @@ func readAPI(ctx context.Context, root string) (promises, error) {
 	for field, value := range api.Defaults {
 		out[field] += ", default " + value
 	}
-	return out, addResources(out, root)
-}
-
-func runProbe(ctx context.Context, root string) ([]byte, error) {
-	dir, err := os.MkdirTemp("", "compat-")
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = os.RemoveAll(dir) }()
-	file := filepath.Join(dir, "main.go")
-	if err := os.WriteFile(file, apiProbe, 0o644); err != nil {
-		return nil, err
-	}
-	cmd := exec.CommandContext(ctx, "go", "run", file)
-	cmd.Dir, cmd.Env = root, goEnvironment()
-	return output(cmd)
+	err = walkPackages(root, out.addResources)
+	return out, err
 }
 
 // output returns what a command prints, or an error with what it has complained of.
@@ -70,17 +46,10 @@ func output(cmd *exec.Cmd) ([]byte, error) {
 	return text, nil
 }
 
-// addResources adds the keys of the server's maps of storages, from which it builds its routes. The server itself starts only in a cluster.
-func addResources(to promises, root string) error {
-	files, err := filepath.Glob(filepath.Join(root, "pkg/apiserver/*.go"))
-	if err != nil {
-		return err
-	}
-	for _, name := range files {
-		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)
-		if err != nil {
-			return err
-		}
+// addResources adds the keys of a package's maps of storages, from which the server builds its routes. The server
+// itself starts only in a cluster.
+func (p promises) addResources(files []*ast.File) {
+	for _, file := range files {
 		for node := range ast.Preorder(file) {
 			literal, ok := node.(*ast.CompositeLit)
 			if !ok || literal.Type == nil || types.ExprString(literal.Type) != "map[string]rest.Storage" {
@@ -88,10 +57,9 @@ func addResources(to promises, root string) error {
 			}
 			for _, entry := range literal.Elts {
 				if resource, err := strconv.Unquote(types.ExprString(entry.(*ast.KeyValueExpr).Key)); err == nil {
-					to["route "+resource] = ""
+					p["route "+resource] = ""
 				}
 			}
 		}
 	}
-	return nil
 }

@@ -10,20 +10,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
-
-func changes(found []breakage) []string {
-	var out []string
-	for _, b := range found {
-		out = append(out, b.change)
-	}
-	return out
-}
 
 func ofSchema(t *testing.T, text string) promises {
 	var s schema
@@ -50,7 +42,7 @@ func TestCompare_Schemas(t *testing.T) {
 			[]string{`api: T.a: changed from [string, default "x"] to [string, default "y"]`},
 		},
 	} {
-		assert.Equal(t, tt.want, changes(surface{name: "api"}.compare(released, ofSchema(t, tt.offered))), name)
+		assert.Equal(t, tt.want, surface{name: "api"}.compare(released, ofSchema(t, tt.offered)), name)
 	}
 }
 
@@ -58,12 +50,6 @@ func TestCompare_AFieldMayBecomeOptional_ButNotRequired(t *testing.T) {
 	optional, needed := ofSchema(t, `{"properties": {"a": {}}}`), ofSchema(t, `{"required": ["a"], "properties": {"a": {}}}`)
 	assert.Empty(t, surface{}.compare(needed, optional))
 	assert.Len(t, surface{}.compare(optional, needed), 1)
-}
-
-func TestCompare_AnAttributeMayBecomeAnAsyncMethod_ButABlockingMethodMayNot(t *testing.T) {
-	async := promises{"A.f": "async", "A.f.self": "at position 0 (required)"}
-	assert.Empty(t, surface{}.compare(promises{"A.f": ""}, async))
-	assert.Len(t, surface{}.compare(promises{"A.f": "", "A.f.self": async["A.f.self"]}, async), 1)
 }
 
 func TestAddHelp(t *testing.T) {
@@ -104,58 +90,30 @@ func TestAddDeclarations(t *testing.T) {
 	assert.Equal(t, promises{"A": "class extends B", "A.create": "", "A.create.depth": "", "A.name": ""}, got)
 }
 
-// tree has the packages of one version, by their paths. A path that starts with example.com is in another module.
-type tree map[string]*types.Package
-
-func (in tree) Import(path string) (*types.Package, error) { return in[path], nil }
-
-func (in tree) compile(t *testing.T, path, source string) *types.Package {
+// ofGo returns the promises of pkg/client with this source.
+func ofGo(t *testing.T, source string) promises {
 	files := token.NewFileSet()
-	file, err := parser.ParseFile(files, "p.go", "package p\n"+source, 0)
+	file, err := parser.ParseFile(files, "p.go", "package client\n"+source, 0)
 	require.NoError(t, err)
-	fullPath := module + "/" + path
-	if strings.HasPrefix(path, "example.com/") {
-		fullPath = path
-	}
-	in[path], err = (&types.Config{Importer: in}).Check(fullPath, files, []*ast.File{file}, nil)
+	compiled, err := new(types.Config).Check(module+"/pkg/client", files, []*ast.File{file}, nil)
 	require.NoError(t, err)
-	return in[path]
+	out := promises{}
+	out.addPackage(compiled)
+	return out
 }
 
-func TestDiffGo_ATypeBehindAnAlias_IsComparedByItsMembers(t *testing.T) {
-	version := func(internal, public string) []*types.Package {
-		in := tree{}
-		in.compile(t, "internal/x", internal)
-		return []*types.Package{in.compile(t, "a", public), in.compile(t, "b", `import a "a"; func Use(a.T) {}`)}
-	}
-	const whole, alias = "type U struct{ F int }; func (U) M() {}", `import x "internal/x"; type T = x.U`
-	for _, released := range []string{"type T struct{ F int }; func (T) M() {}", alias} {
-		assert.Empty(t, diffGo(version(whole, released), version(whole, alias)))
-		found := changes(diffGo(version(whole, released), version("type U struct{ F string }", alias)))
-		require.Len(t, found, 2)
-		assert.Regexp(t, `a\.T\.F: changed from int to string`, found)
-		assert.Regexp(t, `a\.T\.M: removed`, found)
-	}
-}
-
-func TestDiffGo_ATypeThatADependencyMoves_IsNoBreak_IfAnAliasStays(t *testing.T) {
-	version := func(raw, used string) []*types.Package {
-		in := tree{}
-		in.compile(t, "example.com/text", "type Value []byte")
-		in.compile(t, "example.com/json", `import text "example.com/text"; type Other text.Value; type Raw `+raw)
-		return []*types.Package{in.compile(t, "a", `import json "example.com/json"; func Use(json.`+used+`) {}`)}
-	}
-	assert.Empty(t, diffGo(version("[]byte", "Raw"), version("= text.Value", "Raw")))
-	assert.Empty(t, diffGo(version("= text.Value", "Raw"), version("= text.Value", "Raw")))
-	assert.Len(t, diffGo(version("[]byte", "Raw"), version("= text.Value", "Other")), 1)
-}
-
-func TestDiffGo(t *testing.T) {
-	compiled := func(path, source string) *types.Package { return tree{}.compile(t, path, source) }
-	const one, two = "type I interface{ A() }\n", "type I interface{ A(); B() }\n"
-	released := []*types.Package{compiled("pkg/a", one+"func Old() {}"), compiled("generated/b", one), compiled("pkg/gone", "")}
-	offered := []*types.Package{compiled("pkg/a", two+"func New() {}"), compiled("generated/b", two)}
-	assert.ElementsMatch(t, []string{"go: pkg/a.I.B: added", "go: pkg/a.Old: removed", "go: pkg/gone: removed"}, changes(diffGo(released, offered)))
+func TestAddPackage_HasExportedNames_WithoutTheNamesOfParameters(t *testing.T) {
+	got := ofGo(t, `type Client struct { Deadline int; api int }
+		func (c *Client) Acquire(name string, options ...int) (err error) { return nil }
+		type Getter interface { Get() *Client }
+		func retry() {}`)
+	assert.Equal(t, promises{
+		"pkg/client Client":          "type",
+		"pkg/client Client.Deadline": "int",
+		"pkg/client Client.Acquire":  "func(string, ...int) error",
+		"pkg/client Getter":          "type",
+		"pkg/client Getter.Get":      "func() *client.Client",
+	}, got)
 }
 
 func TestOfModules_OnlyWhatIndexExportsCanBeImported(t *testing.T) {
@@ -201,56 +159,36 @@ func register() {
 }`, 0)
 	require.NoError(t, err)
 	got := promises{}
-	got.addRoutes("g", []*ast.File{file})
+	got.addRoutes([]*ast.File{file})
 	assert.ElementsMatch(t, []string{
-		"g POST /api/end/{}", "g POST /api/link/{}", "g /mcp/{}", "g /mcp/{}/{$}", "g /process.Process/Start",
-		"g POST /process.Process/Start", "g GET /files", "g parameter path", "g header Omnia-Session",
+		"POST /api/end/{}", "POST /api/link/{}", "/mcp/{}", "/mcp/{}/{$}", "/process.Process/Start",
+		"POST /process.Process/Start", "GET /files", "parameter path", "header Omnia-Session",
 	}, slices.Collect(maps.Keys(got)))
 }
 
-func TestCompareWithReleases_EachRecordIsChecked(t *testing.T) {
-	withCommands := func(names ...string) offer {
-		return offer{promises: map[string]promises{"commands": parsePromises(strings.Join(names, "\n"))}}
-	}
-	folder := t.TempDir()
-	require.NoError(t, withCommands("both", "old").write(filepath.Join(folder, "aaaaaaa")))
-	require.NoError(t, withCommands("both", "new").write(filepath.Join(folder, "bbbbbbb")))
-	releases, err := readReleases(folder)
+func TestReadRoutes_FindsARouteInAnyPackage_ButNotInTests(t *testing.T) {
+	root := t.TempDir()
+	require.NoError(t, os.CopyFS(root, fstest.MapFS{
+		"pkg/gateway/internal/edge/a.go":      {Data: []byte(`package edge; const route = "GET /files"`)},
+		"pkg/gateway/internal/edge/a_test.go": {Data: []byte(`package edge; const other = "GET /test"`)},
+		"pkg/gateway/testdata/broken.go":      {Data: []byte(`not Go`)},
+		"internal/protocol/preview/a.go":      {Data: []byte(`package preview; const header = "Omnia-Token"`)},
+	}))
+	got, err := readRoutes(t.Context(), root)
 	require.NoError(t, err)
-
-	assert.Empty(t, compareWithReleases(releases, withCommands("both", "old", "new", "added")))
-	assert.Equal(t, []breakage{
-		{"aaaaaaa", "commands: both: removed", "command lines"},
-		{"aaaaaaa", "commands: old: removed", "command lines"},
-		{"bbbbbbb", "commands: both: removed", "command lines"},
-		{"bbbbbbb", "commands: new: removed", "command lines"},
-	}, compareWithReleases(releases, withCommands()))
-
-	require.NoError(t, os.Remove(filepath.Join(folder, "bbbbbbb", "tools.txt")))
-	_, err = readReleases(folder)
-	assert.ErrorContains(t, err, "reading the record of release bbbbbbb", "a part of a record is missing")
+	assert.Equal(t, promises{"GET /files": "", "header Omnia-Token": ""}, got)
 }
 
-func TestJudge_AnExceptionHoldsOnlyForItsReleases(t *testing.T) {
-	const change = "commands: p --x: removed"
-	found := []breakage{{"old", change, "command lines"}, {"new", change, "command lines"}}
-	since := func(releases ...string) []exception {
-		return []exception{{Releases: releases, Changes: []string{change}}}
-	}
-	assert.ErrorContains(t, judge(found, nil), change+"\n    This would break command lines written for old")
-	assert.ErrorContains(t, judge(found, since("old")), "written for new")
-	assert.NoError(t, judge(found, since("old", "new")))
-	assert.ErrorContains(t, judge(found[:1], since("old", "new")), "lists a change that was not found since new")
+func TestJudge(t *testing.T) {
+	changes := []string{"commands: p --x: removed"}
+	assert.ErrorContains(t, judge(changes, nil), changes[0])
+	assert.NoError(t, judge(changes, changes))
+	assert.ErrorContains(t, judge(nil, changes), "lists a change that was not found")
 }
 
-func TestReadExceptions_WithoutAReasonOrARelease_IsRefused(t *testing.T) {
-	for text, want := range map[string]string{
-		"- {changes: [x], releases: [f463fdf]}": "exception 1 has no reason",
-		"- {changes: [x], reason: harmless}":    "exception 1 has no releases",
-	} {
-		file := filepath.Join(t.TempDir(), "exceptions.yaml")
-		require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
-		_, err := readExceptions(file)
-		assert.ErrorContains(t, err, want)
-	}
+func TestReadExceptions_WithoutAReason_IsRefused(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "exceptions.yaml")
+	require.NoError(t, os.WriteFile(file, []byte("- {changes: [x]}"), 0o644))
+	_, err := readExceptions(file)
+	assert.ErrorContains(t, err, "exception 1 has no reason")
 }

@@ -1,16 +1,15 @@
-// Command compat checks that programs which were written against any release keep working. It compares what this tree
-// offers them with the record of each release, in hack/compat/released/COMMIT. Additions pass. A removal or a change
-// fails, unless exceptions.yaml lists it for that release.
+// Command compat checks that a program which follows the last release's user docs keeps working. It compares what this
+// tree offers with the record in hack/compat/released, which has the names that those docs show. Additions pass. A
+// removal or a change fails, unless exceptions.yaml lists it.
 //
-//	go run ./hack/compat                               check this tree
-//	go run ./hack/compat -record COMMIT -from FOLDER   add the record of a release that is checked out in FOLDER
+//	go run ./hack/compat           check this tree
+//	go run ./hack/compat -record   replace the record, in a clean checkout of a release
 //
 // It sees names, types and defaults, and not behaviour.
 package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -18,53 +17,64 @@ import (
 )
 
 const (
-	recordsFolder  = "hack/compat/released"
+	recordFolder   = "hack/compat/released"
 	exceptionsFile = "hack/compat/exceptions.yaml"
 )
 
 func main() {
-	commit := flag.String("record", "", "record the release with this short commit hash, instead of checking")
-	folder := flag.String("from", "", "folder with a clean checkout of the release that is recorded")
+	records := flag.Bool("record", false, "record this tree as the last release, instead of checking it")
 	flag.Parse()
-	var err error
-	switch {
-	case *commit == "" && *folder == "":
-		err = check(context.Background())
-	case !commitHash.MatchString(*commit) || *folder == "":
-		err = errors.New("to record a release, give its commit and its checkout: -record c1ed730 -from /tmp/c1ed730")
-	default:
-		err = record(context.Background(), *commit, *folder)
-	}
-	if err != nil {
+	if err := run(context.Background(), *records); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func record(ctx context.Context, commit, checkout string) error {
-	folder := filepath.Join(recordsFolder, commit)
-	if _, err := os.Stat(folder); err == nil {
-		return fmt.Errorf("%s exists: what a release has promised does not change", folder)
-	}
-	offered, err := readTree(ctx, checkout)
+func run(ctx context.Context, records bool) error {
+	root, err := os.Getwd()
 	if err != nil {
 		return err
 	}
-	return offered.write(folder)
+	if records {
+		return record(ctx, root)
+	}
+	return check(ctx, root)
 }
 
-func check(ctx context.Context) error {
-	releases, err := readReleases(recordsFolder)
+func record(ctx context.Context, root string) error {
+	docs, err := readManual(os.DirFS(root))
 	if err != nil {
 		return err
 	}
-	excepted, err := readExceptions(exceptionsFile)
+	for _, s := range surfaces {
+		offered, err := s.read(ctx, root)
+		if err != nil {
+			return fmt.Errorf("reading the surface %s: %w", s.name, err)
+		}
+		shown := docs.shown(s, offered)
+		if err := os.WriteFile(s.recordFile(root), []byte(shown.String()), 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func check(ctx context.Context, root string) error {
+	accepted, err := readExceptions(filepath.Join(root, exceptionsFile))
 	if err != nil {
 		return err
 	}
-	offered, err := readTree(ctx, ".")
-	if err != nil {
-		return err
+	var changes []string
+	for _, s := range surfaces {
+		recorded, err := os.ReadFile(s.recordFile(root))
+		if err != nil {
+			return err
+		}
+		offered, err := s.read(ctx, root)
+		if err != nil {
+			return fmt.Errorf("reading the surface %s: %w", s.name, err)
+		}
+		changes = append(changes, s.compare(parsePromises(string(recorded)), offered)...)
 	}
-	return judge(compareWithReleases(releases, offered), excepted)
+	return judge(changes, accepted)
 }

@@ -6,21 +6,13 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"io/fs"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 )
-
-// routeFolders has the packages that serve HTTP to programs, by the name under which their routes are recorded.
-var routeFolders = map[string][]string{
-	"gateway": {
-		"pkg/gateway", "pkg/gateway/e2b", "pkg/gateway/edge", "pkg/gateway/mcpapi", "pkg/gateway/native",
-		"pkg/gateway/preview", "pkg/gateway/streams",
-	},
-	"tool server": {"pkg/toolserver", "pkg/toolserver/front"},
-}
 
 var (
 	// routeText matches a pattern of http.ServeMux that has a method or is for MCP, and a procedure of Connect RPC.
@@ -31,23 +23,39 @@ var (
 	queryRead     = regexp.MustCompile(`(^query|\.Query\(\))\.(Get|Has)$`)
 )
 
-// readRoutes reads the routes, query parameters and headers of the gateway and the tool server. It takes them from the
-// source, because an http.ServeMux does not list its patterns.
+// readRoutes reads the routes, query parameters and headers of all programs. It takes them from the source, because an
+// http.ServeMux does not list its patterns.
 func readRoutes(_ context.Context, root string) (promises, error) {
 	out := promises{}
-	for server, folders := range routeFolders {
-		for _, folder := range folders {
-			files, err := parseSources(filepath.Join(root, folder))
-			if err != nil {
-				return nil, err
-			}
-			out.addRoutes(server, files)
-		}
-	}
-	return out, nil
+	err := walkPackages(root, out.addRoutes)
+	return out, err
 }
 
-// parseSources parses a package without its tests. A folder that does not exist has no files.
+// walkPackages parses each package below pkg and internal, so that it does not matter where in them the code is.
+func walkPackages(root string, visit func(files []*ast.File)) error {
+	for _, top := range []string{"pkg", "internal"} {
+		err := filepath.WalkDir(filepath.Join(root, top), func(folder string, entry fs.DirEntry, err error) error {
+			if err != nil || !entry.IsDir() {
+				return err
+			}
+			if entry.Name() == "testdata" {
+				return fs.SkipDir
+			}
+			files, err := parseSources(folder)
+			if err != nil {
+				return err
+			}
+			visit(files)
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// parseSources parses a package without its tests.
 func parseSources(folder string) ([]*ast.File, error) {
 	names, err := filepath.Glob(filepath.Join(folder, "*.go"))
 	if err != nil {
@@ -69,7 +77,7 @@ func parseSources(folder string) ([]*ast.File, error) {
 }
 
 // addRoutes adds the strings of a package that have the form of a route or a header, and the parameters that it reads.
-func (p promises) addRoutes(server string, files []*ast.File) {
+func (p promises) addRoutes(files []*ast.File) {
 	var global []ast.Node
 	for _, file := range files {
 		global = append(global, file)
@@ -80,12 +88,12 @@ func (p promises) addRoutes(server string, files []*ast.File) {
 			case *ast.CallExpr:
 				if len(node.Args) == 1 && queryRead.MatchString(types.ExprString(node.Fun)) {
 					for _, name := range scope(slices.Concat(global, stack)).values(node.Args[0]) {
-						p[server+" parameter "+name] = ""
+						p["parameter "+name] = ""
 					}
 				}
 			case *ast.BasicLit, *ast.BinaryExpr:
 				for _, text := range scope(slices.Concat(global, stack)).values(node.(ast.Expr)) {
-					p.addRouteText(server, text)
+					p.addRouteText(text)
 				}
 				sum, isBinary := node.(*ast.BinaryExpr)
 				return !isBinary || sum.Op != token.ADD // the parts of a route are not routes
@@ -95,16 +103,16 @@ func (p promises) addRoutes(server string, files []*ast.File) {
 	}
 }
 
-func (p promises) addRouteText(server, text string) {
+func (p promises) addRouteText(text string) {
 	switch {
 	case routeText.MatchString(text):
-		p[server+" "+wildcard.ReplaceAllString(text, "{}")] = "" // callers do not see a wildcard's name
+		p[wildcard.ReplaceAllString(text, "{}")] = "" // callers do not see a wildcard's name
 		// The source may name a procedure with or without its method, which is always POST.
 		if procedureText.MatchString(text) {
-			p[server+" POST "+text] = ""
+			p["POST "+text] = ""
 		}
 	case headerText.MatchString(text):
-		p[server+" header "+text] = ""
+		p["header "+text] = ""
 	}
 }
 

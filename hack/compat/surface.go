@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -12,19 +13,21 @@ import (
 // surface is one way in which programs depend on the product.
 type surface struct {
 	name string
-	// users says whom a change breaks.
-	users string
-	read  func(ctx context.Context, root string) (promises, error)
+	read func(ctx context.Context, root string) (promises, error)
+	// labels matches the parts of a name that the docs need not show, because only the record uses them.
+	labels *regexp.Regexp
 }
 
+// The Go API comes first: if it does not compile, the programs do not either, and its error says more.
 var surfaces = []surface{
-	{"openapi", "API clients and manifests", readAPI},
-	{"commands", "command lines", readCommands},
-	{"chart", "Helm values", readChart},
-	{"tools", "agents and MCP clients", readTools},
-	{"routes", "HTTP clients and E2B's SDKs", readRoutes},
-	{"python", "Python programs", readPython},
-	{"typescript", "TypeScript programs", readTypeScript},
+	{"go", readGo, regexp.MustCompile(`^\S+ `)},
+	{"openapi", readAPI, regexp.MustCompile(`^route |\.=.*`)},
+	{"commands", readCommands, regexp.MustCompile(`^kubectl-| alias |^sandbox-apiserver snapshot-store`)},
+	{"chart", readChart, regexp.MustCompile(`^(default of )?values|^definition .*|\.=.*`)},
+	{"tools", readTools, regexp.MustCompile(`^\S+ |\.(input|output)\b`)},
+	{"routes", readRoutes, regexp.MustCompile(`^\w+ `)},
+	{"python", readPython, regexp.MustCompile(`^Client\.__init__|\.__a?(enter|exit|iter|next)__.*`)},
+	{"typescript", readTypeScript, regexp.MustCompile(`^export |^Client\.constructor|\.\[.*|^\w*(Options?|Settings)\.`)},
 }
 
 // promises maps the name of everything that a surface offers to what must stay true of it, such as its type and its default. The name of a
@@ -34,10 +37,12 @@ type promises map[string]string
 // required is in the value of an input that callers must give.
 const required = "(required)"
 
+func (p promises) names() []string { return slices.Sorted(maps.Keys(p)) }
+
 // String returns the promises as they are recorded: a sorted line for each, with a tab before the value.
 func (p promises) String() string {
 	var out strings.Builder
-	for _, name := range slices.Sorted(maps.Keys(p)) {
+	for _, name := range p.names() {
 		fmt.Fprintln(&out, strings.TrimSuffix(name+"\t"+p[name], "\t"))
 	}
 	return out.String()
@@ -52,22 +57,15 @@ func parsePromises(text string) promises {
 	return out
 }
 
-func (s surface) recordFile(folder string) string { return filepath.Join(folder, s.name+".txt") }
+func (s surface) recordFile(root string) string {
+	return filepath.Join(root, recordFolder, s.name+".txt")
+}
 
 // compare returns what has been removed or changed, and the new required parts of what existed before.
-func (s surface) compare(released, offered promises) []breakage {
-	var out []breakage
-	add := func(name, how string) {
-		out = append(out, breakage{change: s.name + ": " + name + ": " + how, users: s.users})
-	}
-	// The record of a Python attribute does not say that it held a function, nor what that took.
-	becameMethod := func(name string) bool {
-		was, existed := released[name]
-		_, wasMethod := released[name+".self"]
-		_, isMethod := offered[name+".self"]
-		return existed && was == "" && !wasMethod && isMethod
-	}
-	for _, name := range slices.Sorted(maps.Keys(released)) {
+func (s surface) compare(released, offered promises) []string {
+	var out []string
+	add := func(name, how string) { out = append(out, s.name+": "+name+": "+how) }
+	for _, name := range released.names() {
 		now, exists := offered[name]
 		_, hadWhole := released[wholeOf(name)]
 		_, hasWhole := offered[wholeOf(name)]
@@ -75,15 +73,14 @@ func (s surface) compare(released, offered promises) []breakage {
 		case !exists && hadWhole && !hasWhole: // the removal of the whole says it all
 		case !exists:
 			add(name, "removed")
-		case becameMethod(name):
 		case now != released[name] && now+" "+required != released[name]: // an input may become optional
 			add(name, fmt.Sprintf("changed from [%s] to [%s]", released[name], now))
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(offered)) {
+	for _, name := range offered.names() {
 		_, existed := released[name]
 		_, hadWhole := released[wholeOf(name)]
-		if !existed && hadWhole && strings.Contains(offered[name], required) && !becameMethod(wholeOf(name)) {
+		if !existed && hadWhole && strings.Contains(offered[name], required) {
 			add(name, "added as required")
 		}
 	}

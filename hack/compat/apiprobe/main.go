@@ -1,5 +1,4 @@
-// Command apiprobe prints the schemas and the defaults of the group sandbox.omnia as JSON. hack/compat compiles it against any release, so it
-// may use only what all of them have.
+// Command apiprobe prints the schemas and the defaults of the group sandbox.omnia as JSON.
 package main
 
 import (
