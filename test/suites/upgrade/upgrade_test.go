@@ -94,7 +94,8 @@ func upgradesEverySort(p actor.Person) {
 	p.Sees("Client Version: v0.0.1\nServer Version: v0.0.2", "kubectl sandbox version")
 	woken := acquires(p, "suspended") // which takes the new leader
 	tally := stop()
-	t.Logf("%d acquires during the upgrade, %d failed; the longest took %s", tally.Count, len(tally.Failures), tally.Longest)
+	t.Logf("%d acquires during the upgrade, %d failed; the longest took %s",
+		tally.Count, len(tally.Failures), tally.Longest)
 	assert.Empty(t, tally.Failures)
 
 	assert.Subset(t, runningSandboxes(p), before)
@@ -121,8 +122,10 @@ func rollsOut(p actor.Person, version string) {
 // runsEarlierClients runs the plugin, both packages and the examples of the earlier commit.
 func runsEarlierClients(a actor.Agent) {
 	assert.Regexp(a.T, "(?m)^hello$", a.Does("kubectl sandbox run -n $NS -- echo hello"))
-	a.Does(`"$ROOT/hack/install-packages.sh"; ln -s "$ROOT/clients/typescript/node_modules" earlier/clients/typescript/
-		mkdir node_modules; ln -s ../earlier/clients/typescript node_modules/omnia-sandboxes; cp earlier/examples/agent/agent.ts agent.mjs`)
+	a.Does(`"$ROOT/hack/install-packages.sh"
+		ln -s "$ROOT/clients/typescript/node_modules" earlier/clients/typescript/
+		mkdir node_modules; ln -s ../earlier/clients/typescript node_modules/omnia-sandboxes
+		cp earlier/examples/agent/agent.ts agent.mjs`)
 	const python = "PYTHONPATH=earlier/clients/python:$ROOT/bin/python python3 -B "
 	for _, example := range []string{python + "earlier/examples/agent/agent.py", "node agent.mjs"} {
 		assert.Contains(a.T, a.Does(a.Exports()+example), "Linux", example)
