@@ -22,9 +22,9 @@ import (
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/yaml"
 
-	"github.com/altairalabs/omnia-sandboxes/pkg/etcd"
-	"github.com/altairalabs/omnia-sandboxes/pkg/keys/keystore"
-	"github.com/altairalabs/omnia-sandboxes/pkg/storeguard"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/etcd"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/keystore"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/storeguard"
 )
 
 // prefix is the default of --etcd-prefix.
