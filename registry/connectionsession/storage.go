@@ -72,18 +72,18 @@ func New(scheme *runtime.Scheme, getter generic.RESTOptionsGetter) (*Sessions, e
 	s, mayCreate, mayUpdate := &Sessions{REST: served}, served.BeginCreate, served.BeginUpdate
 	served.BeginCreate = func(ctx context.Context, obj runtime.Object, options *metav1.CreateOptions) (genericregistry.FinishFunc, error) {
 		finish, err := mayCreate(ctx, obj, options)
-		return finish, cmp.Or(err, s.checkRoom(ctx, obj, &sandbox.ConnectionSession{}))
+		return finish, cmp.Or(err, s.checkLimit(ctx, obj, &sandbox.ConnectionSession{}))
 	}
 	served.BeginUpdate = func(ctx context.Context, obj, old runtime.Object, options *metav1.UpdateOptions) (genericregistry.FinishFunc, error) {
 		finish, err := mayUpdate(ctx, obj, old, options)
-		return finish, cmp.Or(err, s.checkRoom(ctx, obj, old))
+		return finish, cmp.Or(err, s.checkLimit(ctx, obj, old))
 	}
 	s.reader, err = txn.NewReader(served.Store, getter)
 	return s, err
 }
 
-// checkRoom refuses a session that is larger than the one it replaces, in a namespace that is full. Writes that race may exceed the limit.
-func (s *Sessions) checkRoom(ctx context.Context, obj, old runtime.Object) error {
+// checkLimit refuses a session that is larger than the one it replaces, in a namespace that is full. Writes that race may exceed the limit.
+func (s *Sessions) checkLimit(ctx context.Context, obj, old runtime.Object) error {
 	next := obj.(*sandbox.ConnectionSession)
 	total := len(next.Spec.Sealed) - len(old.(*sandbox.ConnectionSession).Spec.Sealed)
 	if total <= 0 {

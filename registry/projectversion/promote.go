@@ -149,7 +149,7 @@ func (v *Versions) start(ctx context.Context, source Source, how *sandbox.Sandbo
 		spec.Caller = caller.GetName()
 	}
 	for ctx = recordstore.ByServer(ctx, v.REST); ; {
-		existing, err := v.listIfRoom(ctx, &spec)
+		existing, err := v.listWithinLimit(ctx, &spec)
 		if err != nil {
 			return nil, err
 		}
@@ -176,9 +176,9 @@ func (v *Versions) All(ctx context.Context) ([]v1alpha1.ProjectVersion, error) {
 	return all.Items, nil
 }
 
-// listIfRoom lists the namespace's versions, unless it may have no further one like this. Proposals have a limit of
+// listWithinLimit lists the namespace's versions, unless it may have no further one like this. Proposals have a limit of
 // their own. Their reviews and decisions are counted apart, so that no agent can crowd them out.
-func (v *Versions) listIfRoom(ctx context.Context,
+func (v *Versions) listWithinLimit(ctx context.Context,
 	next *v1alpha1.ProjectVersionSpec) ([]v1alpha1.ProjectVersion, error) {
 	all, err := v.All(ctx)
 	if err != nil {

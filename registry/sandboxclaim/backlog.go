@@ -58,7 +58,7 @@ func (b *Backlog) Set(claim *sandbox.SandboxClaim, exists bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.waiting.set(claim, live && (claim.Status.SandboxName == "" || lifecycle.WaitsToWake(versioned)))
-	b.suspended.set(claim, live && lifecycle.Asleep(versioned))
+	b.suspended.set(claim, live && lifecycle.IsSuspended(versioned))
 }
 
 // Len returns how many claims of an AgentRuntime wait.
@@ -73,12 +73,12 @@ func (b *Backlog) AdmitSuspension(namespace, name string) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	count := b.suspended[types.NamespacedName{Namespace: namespace, Name: name}].Len()
-	if count < lifecycle.MaxAsleep {
+	if count < lifecycle.MaxSuspended {
 		return nil
 	}
 	return refusal.New(v1alpha1.StatusReasonMaxSuspended, "", "AgentRuntime %s/%s has %d suspended sandboxes, and its "+
 		"limit is %d, so it neither suspends another on request nor creates one that would be suspended: release those "+
-		"that you no longer need, or use another runtime", namespace, name, count, lifecycle.MaxAsleep)
+		"that you no longer need, or use another runtime", namespace, name, count, lifecycle.MaxSuspended)
 }
 
 // Admit refuses another claim of an AgentRuntime if too many of its claims wait. The runtime may be nil.

@@ -21,7 +21,7 @@ import (
 // harm if an event comes early, late or twice.
 type Waiters struct {
 	reflector *cache.Reflector
-	places    *fairshare.Limit[string] // by namespace
+	slots     *fairshare.Limit[string] // by namespace
 	brief     *fairshare.Limit[string] // the same for JoinBriefly
 	Backlog   Backlog
 	Endings   *Endings
@@ -46,7 +46,7 @@ type Waiter struct {
 // NewWaiters allows this many waiters at once, of which one namespace gets half at most. It wakes nobody until Run.
 func NewWaiters(source restutil.WatchSource, limit int, clock clock.PassiveClock) *Waiters {
 	w := &Waiters{
-		places: fairshare.New[string](limit), brief: fairshare.New[string](limit), Endings: newEndings(clock),
+		slots: fairshare.New[string](limit), brief: fairshare.New[string](limit), Endings: newEndings(clock),
 		waiting: map[types.NamespacedName]map[*Waiter]struct{}{}, Closing: make(chan struct{}),
 	}
 	w.idle = sync.NewCond(&w.mu)
@@ -68,7 +68,7 @@ func (w *Waiters) Synced() bool {
 
 // Join starts to wait for a claim. It gives nil if the namespace's share of the limit is taken, or the server is
 // stopping.
-func (w *Waiters) Join(key types.NamespacedName) *Waiter { return w.join(key, w.places) }
+func (w *Waiters) Join(key types.NamespacedName) *Waiter { return w.join(key, w.slots) }
 
 // JoinBriefly is Join for a call about a running sandbox. It has a limit of its own, because queued acquires could
 // otherwise lock out the sandboxes whose capacity they wait for.
@@ -131,7 +131,7 @@ func (w *Waiters) wakeOne(key types.NamespacedName, claim *sandbox.SandboxClaim)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for one := range w.waiting[key] {
-		one.tell(claim)
+		one.notify(claim)
 	}
 }
 
@@ -141,13 +141,13 @@ func (w *Waiters) wakeAll() {
 	w.synced = true
 	for _, ones := range w.waiting {
 		for one := range ones {
-			one.tell(nil)
+			one.notify(nil)
 		}
 	}
 }
 
-// tell replaces what the waiter has not taken yet. Its callers hold the lock, so the channel has room.
-func (one *Waiter) tell(claim *sandbox.SandboxClaim) {
+// notify replaces what the waiter has not taken yet. Its callers hold the lock, so the channel has room.
+func (one *Waiter) notify(claim *sandbox.SandboxClaim) {
 	select {
 	case <-one.Wake:
 	default:

@@ -1,4 +1,4 @@
-// Package sandboxpool is the registry of SandboxPools. It refuses to create the Sandboxes of a pool: controller/places does that.
+// Package sandboxpool is the registry of SandboxPools. It refuses to create the Sandboxes of a pool: the capacity controller does that.
 package sandboxpool
 
 import (

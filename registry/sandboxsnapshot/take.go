@@ -96,7 +96,7 @@ func (r *TakeREST) start(ctx context.Context, claim *sandbox.SandboxClaim, owner
 		return nil, refusal.New(v1alpha1.StatusReasonSnapshotsUnavailable, claim.Name, "%s", why)
 	}
 	snapshot := lifecycle.NewSnapshot(versioned, s, asked, r.claims.Clock.Now())
-	if lifecycle.Asleep(versioned) && sandboxclaim.Usable(claim) == nil && versioned.Snapshot() != nil {
+	if lifecycle.IsSuspended(versioned) && sandboxclaim.Usable(claim) == nil && versioned.Snapshot() != nil {
 		snapshot.Spec.CopyOf = versioned.Snapshot()
 	} else if err := cmp.Or(sandboxclaim.Awake(claim), sandboxclaim.CheckBound(claim)); err != nil {
 		return nil, err

@@ -101,7 +101,7 @@ func (d *Directories) Write(ctx context.Context, old *sandbox.WorkspaceDirectory
 	ctx, record := recordstore.ByServer(ctx, d.REST), recordOf(old, claim)
 	if old != nil {
 		err = update(ctx, d.joined, record)
-	} else if err = d.checkRoom(ctx, claim); err == nil {
+	} else if err = d.checkLimit(ctx, claim); err == nil {
 		_, err = d.joined.Create(ctx, record, rest.ValidateAllObjectFunc, &metav1.CreateOptions{})
 	}
 	if apierrors.IsAlreadyExists(err) || apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
@@ -131,8 +131,8 @@ func recordOf(old *sandbox.WorkspaceDirectory, claim *sandbox.SandboxClaim) *san
 	return record
 }
 
-// checkRoom refuses a record in a namespace that has too many. Creates that race may exceed the limit.
-func (d *Directories) checkRoom(ctx context.Context, claim *sandbox.SandboxClaim) error {
+// checkLimit refuses a record in a namespace that has too many. Creates that race may exceed the limit.
+func (d *Directories) checkLimit(ctx context.Context, claim *sandbox.SandboxClaim) error {
 	all, err := d.List(ctx, &internalversion.ListOptions{ResourceVersion: "0"})
 	if err != nil || apimeta.LenList(all) < d.limit {
 		return err

@@ -275,7 +275,7 @@ func (e *Events) take(c change) {
 	if e.Moved != nil {
 		e.Moved()
 	}
-	e.checkRoom(c.revision)
+	e.checkLimit(c.revision)
 }
 
 func (e *Events) takeSandbox(name string, c change) {

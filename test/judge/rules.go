@@ -129,7 +129,7 @@ func (e *Events) checkSandbox(now *v1alpha1.Sandbox, revision int64) {
 
 func (e *Events) hopeless(c *Claim) bool { return e.Hopeless != nil && e.Hopeless(c) }
 
-// checkSession: a claim gets its first sandbox only if its session's limits leave it room.
+// checkSession: a claim gets its first sandbox only if its session's limits allow it.
 func (e *Events) checkSession(claim *Claim) {
 	ofSession, ofSandbox := 1, 1
 	for _, c := range e.claims {
@@ -149,8 +149,8 @@ func (e *Events) checkSession(claim *Claim) {
 	}
 }
 
-// checkRoom notes for each claim that waits since when its session's limits leave it room.
-func (e *Events) checkRoom(revision int64) {
+// checkLimit notes for each claim that waits since when its session's limits allow it.
+func (e *Events) checkLimit(revision int64) {
 	perSession := map[string]int{}
 	instances := map[string]int{} // by session and sandbox
 	hold := func(c *Claim) {

@@ -76,7 +76,7 @@ func (f Facts) summary() string {
 		return "New: the server has not processed it yet"
 	case lifecycle.WaitsForCapacity(f.Claim) && f.Runtime != nil:
 		return fmt.Sprintf("Queued, number %d in line: %s.%s",
-			scheduling.PositionInQueue(f.Claim, f.Siblings), f.queueCause(), f.nextPlace())
+			scheduling.PositionInQueue(f.Claim, f.Siblings), f.queueCause(), f.nextInQueue())
 	default:
 		return fmt.Sprintf("%s (%s): %s", status.Phase, f.reason(), v1alpha1.ReadyCondition(status.Conditions).Message)
 	}
@@ -90,8 +90,8 @@ func (f Facts) queueCause() string {
 		f.Runtime.Name, f.Runtime.MaxConcurrent())
 }
 
-// nextPlace says when the first of the runtime's Bound claims ends; nothing if none will.
-func (f Facts) nextPlace() string {
+// nextInQueue says when the first of the runtime's Bound claims ends; nothing if none will.
+func (f Facts) nextInQueue() string {
 	var soonest time.Duration
 	for i := range f.Siblings {
 		_, left := lifecycle.Expire(&f.Siblings[i], f.Runtime, f.Now)

@@ -30,7 +30,7 @@ func ClaimIsStuck(claim *v1alpha1.SandboxClaim, now time.Time) bool {
 		return isOverdue(claim.DeletionTimestamp.Time, now)
 	case phase == v1alpha1.PhaseFailed, claim.Status.SyncError != "":
 		return true
-	case phase == v1alpha1.PhaseBound, phase == v1alpha1.PhaseCompleted, lifecycle.Asleep(claim):
+	case phase == v1alpha1.PhaseBound, phase == v1alpha1.PhaseCompleted, lifecycle.IsSuspended(claim):
 		return false
 	}
 	return waitsInVain(claim, claim.Status.Conditions, lifecycle.AskedAt(claim), now)

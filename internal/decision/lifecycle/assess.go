@@ -210,7 +210,7 @@ func Follow(s *v1alpha1.Sandbox) Verdict {
 		return Verdict{Phase: v1alpha1.PhaseBound, Reason: ready.Reason, Message: ready.Message, Addresses: s.Status.Addresses}
 	case s.Status.Phase == v1alpha1.SandboxFailed:
 		return Failed(ready.Reason, ready.Message)
-	case ready.Reason == v1alpha1.ReasonSuspended: // it was just set to run. With this reason its claim would sleep again
+	case ready.Reason == v1alpha1.ReasonSuspended: // it was just set to run. With this reason its claim would be suspended again
 		return Creating()
 	}
 	return Pending(ready.Reason, ready.Message)

@@ -20,12 +20,12 @@ const minTimeout = 10 * time.Minute
 type Expiry struct {
 	Delete  bool           // the claim is deleted, if that is still due when it has been read again
 	Failed  *Verdict       // the claim is not deleted, but becomes Failed
-	Suspend *Verdict       // the claim does not end, but sleeps
+	Suspend *Verdict       // the claim does not end, but is suspended
 	Stop    *v1alpha1.Stop // the claim's endAt has passed: this is written to its status, and the rest is due after that
 	Save    bool           // the claim's suspension begins, with a snapshot
 	Cause   ExpiryCause    // of an end, for events and metrics
 
-	RetainedUntil time.Time // only with ExpiredAsleep
+	RetainedUntil time.Time // only with ExpiredSuspension
 }
 
 func (e Expiry) Due() bool { return e.Delete || e.Failed != nil || e.Suspend != nil }
@@ -81,16 +81,16 @@ func LastSeen(event *corev1.Event) time.Time {
 type ExpiryCause string
 
 const (
-	ExpiredRelease ExpiryCause = "Released"                       // its conversation has ended, and the grace period is over
-	ExpiredStopped ExpiryCause = "Stopped"                        // it was released without grace, or its endAt has passed
-	ExpiredIdle    ExpiryCause = "Idle"                           // it was Bound, and not used for the runtime's idleTimeout
-	ExpiredPending ExpiryCause = v1alpha1.ReasonSandboxNeverReady // it was Pending for too long
-	ExpiredQueued  ExpiryCause = v1alpha1.ReasonQueueWaitExceeded // it was Queued for too long
-	ExpiredAsleep  ExpiryCause = "SuspendedExpired"               // it was suspended for the whole retention
-	ExpiredUnsaved ExpiryCause = "SuspensionFailed"               // its suspension was due, and the last attempt has failed
-	ExpiredGroup   ExpiryCause = "GroupEnded"                     // another member of its group has ended or failed
-	ExpiredUnfit   ExpiryCause = "GroupDoesNotFit"                // the cluster cannot hold all pods of its group
-	ExpiredFailed  ExpiryCause = "FailedExpired"                  // it was Failed for long enough
+	ExpiredRelease    ExpiryCause = "Released"                       // its conversation has ended, and the grace period is over
+	ExpiredStopped    ExpiryCause = "Stopped"                        // it was released without grace, or its endAt has passed
+	ExpiredIdle       ExpiryCause = "Idle"                           // it was Bound, and not used for the runtime's idleTimeout
+	ExpiredPending    ExpiryCause = v1alpha1.ReasonSandboxNeverReady // it was Pending for too long
+	ExpiredQueued     ExpiryCause = v1alpha1.ReasonQueueWaitExceeded // it was Queued for too long
+	ExpiredSuspension ExpiryCause = "SuspendedExpired"               // it was suspended for the whole retention
+	ExpiredUnsaved    ExpiryCause = "SuspensionFailed"               // its suspension was due, and the last attempt has failed
+	ExpiredGroup      ExpiryCause = "GroupEnded"                     // another member of its group has ended or failed
+	ExpiredUnfit      ExpiryCause = "GroupDoesNotFit"                // the cluster cannot hold all pods of its group
+	ExpiredFailed     ExpiryCause = "FailedExpired"                  // it was Failed for long enough
 )
 
 // Expire says what is due for a claim at this time. If nothing is, it gives after how long to ask again; zero means
@@ -129,10 +129,10 @@ func ReleaseDeadline(claim *v1alpha1.SandboxClaim) time.Time {
 }
 
 // UnusedDeadline is when the claim has not been used for too long. It is zero without lastUsedAt, because then nobody knows when it was used.
-// For a sleeping claim it is zero too, because Sleep decides about that, and so it is while the claim is Saving.
+// For a suspended claim it is zero too, because SuspensionPolicy decides about that, and so it is while the claim is Saving.
 func UnusedDeadline(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime) time.Time {
 	if claim.Status.LastUsedAt == nil || claim.Status.Phase == "" || claim.Status.Phase == v1alpha1.PhaseCompleted ||
-		Asleep(claim) || Saving(claim) {
+		IsSuspended(claim) || Saving(claim) {
 		return time.Time{}
 	}
 	deadline := claim.Status.LastUsedAt.Add(timeout(claim.Status.Phase, runtime))

@@ -11,7 +11,7 @@ import (
 
 // Released is what happens to a claim when its conversation ends. The zero value means that nothing does.
 type Released struct {
-	Delete bool              // at once: the claim never had a sandbox, and would get the next free place for a conversation that has ended
+	Delete bool              // at once: the claim never had a sandbox, and would be admitted next for a conversation that has ended
 	At     *metav1.MicroTime // when the claim will be deleted: its new status.releaseAt
 	Now    bool              // there is no grace, so At goes into status.stop instead
 }

@@ -52,7 +52,7 @@ func LimitOf(reason string) Limit {
 	return ""
 }
 
-// FullLimit is the limit that leaves a session no room for another claim.
+// FullLimit is the limit that keeps a session from having another claim.
 func FullLimit(use SessionUse, limits SessionLimits) Limit {
 	switch {
 	case use.Claims >= limits.PerSession:
@@ -87,7 +87,7 @@ func instanceOf(claim *v1alpha1.SandboxClaim) instance {
 	return instance{claim.Spec.SessionID, SandboxOf(claim.Spec.Handle)}
 }
 
-// FullFor is the limit that leaves the claim's session no room for it. For a claim without maxInstances, there is no such limit.
+// FullFor is the limit that keeps the claim out of its session. For a claim without maxInstances, there is no such limit.
 func (s *SessionCounts) FullFor(claim *v1alpha1.SandboxClaim) Limit {
 	use := SessionUse{Claims: s.claims[claim.Spec.SessionID], Instances: s.instances[instanceOf(claim)]}
 	return FullLimit(use, SessionLimits{PerSession: s.perSession, Instances: ptr.Deref(claim.Spec.MaxInstances, math.MaxInt32)})

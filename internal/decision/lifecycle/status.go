@@ -19,23 +19,23 @@ var isolationConditions = []string{v1alpha1.ConditionEgressResolved, v1alpha1.Co
 // SetStatus sets the claim's status to a verdict.
 func SetStatus(claim *v1alpha1.SandboxClaim, verdict Verdict, now metav1.MicroTime) {
 	status := &claim.Status
-	sleeps := verdict.Reason == v1alpha1.ReasonSuspended
-	if sleeps {
+	suspends := verdict.Reason == v1alpha1.ReasonSuspended
+	if suspends {
 		status.Wait = nil
 		status.AwaitingCaller = false
 		status.KeepUntil, status.EndAt = nil, nil
 	}
-	if sleeps || Terminal(verdict.Phase) {
+	if suspends || Terminal(verdict.Phase) {
 		status.Suspension = nil
 		apimeta.RemoveStatusCondition(&status.Conditions, v1alpha1.ConditionSuspensionFailed)
 	}
 	if verdict.Reason == v1alpha1.ReasonResumeFailed {
 		setWarning(claim, v1alpha1.ConditionResumeFailed, verdict.Reason, verdict.Message, now.Time)
 	}
-	if Suspending(claim) && (sleeps || Terminal(verdict.Phase)) {
+	if Suspending(claim) && (suspends || Terminal(verdict.Phase)) {
 		status.Stop = nil
 	}
-	if status.Phase != verdict.Phase || Asleep(claim) != sleeps {
+	if status.Phase != verdict.Phase || IsSuspended(claim) != suspends {
 		status.LastUsedAt = &now
 	}
 	status.Phase = verdict.Phase
@@ -56,7 +56,7 @@ func SetStatus(claim *v1alpha1.SandboxClaim, verdict Verdict, now metav1.MicroTi
 	kstatus.SetReady(&status.Conditions, metav1.Condition{
 		Type: v1alpha1.ConditionReady, Status: ready, Reason: verdict.Reason, Message: verdict.Message,
 		ObservedGeneration: claim.Generation, LastTransitionTime: metav1.Time(now),
-	}, sleeps || verdict.Phase == v1alpha1.PhaseFailed)
+	}, suspends || verdict.Phase == v1alpha1.PhaseFailed)
 }
 
 // SetAssessment sets a Sandbox's phase and its Ready condition.

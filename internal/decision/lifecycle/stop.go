@@ -51,7 +51,7 @@ func StateOf(claim *v1alpha1.SandboxClaim) (v1alpha1.SandboxState, bool) {
 	switch {
 	case !Live(claim.Status.Phase, claim.DeletionTimestamp != nil), Ends(claim):
 		return "", false
-	case Asleep(claim), Suspending(claim):
+	case IsSuspended(claim), Suspending(claim):
 		return v1alpha1.StateSuspended, true
 	case claim.Status.Phase == v1alpha1.PhaseBound:
 		return v1alpha1.StateRunning, true
@@ -87,7 +87,7 @@ func (l Lifetime) Extend(status *v1alpha1.SandboxClaimStatus) bool {
 
 // endDeadline is the claim's endAt; zero if it has none, or if the claim has no sandbox that could stop, or is Saving.
 func endDeadline(claim *v1alpha1.SandboxClaim) time.Time {
-	if claim.Status.EndAt == nil || Terminal(claim.Status.Phase) || Asleep(claim) || Saving(claim) {
+	if claim.Status.EndAt == nil || Terminal(claim.Status.Phase) || IsSuspended(claim) || Saving(claim) {
 		return time.Time{}
 	}
 	return claim.Status.EndAt.Time

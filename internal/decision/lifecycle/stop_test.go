@@ -12,11 +12,11 @@ import (
 )
 
 // usedAtStart returns a Bound claim that was last used at this time, and its Sandbox, which has a workspace.
-func usedAtStart(start time.Time) (*v1alpha1.SandboxClaim, Sleep) {
+func usedAtStart(start time.Time) (*v1alpha1.SandboxClaim, SuspensionPolicy) {
 	at := &metav1.MicroTime{Time: start}
 	s := &v1alpha1.Sandbox{Status: v1alpha1.SandboxStatus{ReadyAt: at}}
 	s.Spec.Class.Filesystem = &v1alpha1.Filesystem{Workspace: &v1alpha1.WorkspaceMount{}}
-	return &v1alpha1.SandboxClaim{Status: v1alpha1.SandboxClaimStatus{Phase: v1alpha1.PhaseBound, BoundAt: at, LastUsedAt: at}}, Sleep{Sandbox: s}
+	return &v1alpha1.SandboxClaim{Status: v1alpha1.SandboxClaimStatus{Phase: v1alpha1.PhaseBound, BoundAt: at, LastUsedAt: at}}, SuspensionPolicy{Sandbox: s}
 }
 
 func TestKeepUntil_PostponesIdleness_AndEndAtWins(t *testing.T) {

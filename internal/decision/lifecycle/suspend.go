@@ -14,30 +14,32 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
-// A claim with a workspace or snapshots sleeps on request, and with suspendIdle or suspendAtEnd also where another would
+// A claim with a workspace or snapshots is suspended on request, and with suspendIdle or suspendAtEnd also where another would
 // end. The claim is always written first, and its Sandbox second:
 //
 //	the claim becomes     written by          when                           then its Sandbox is
 //	Pending (Suspended)   controller/claim    it is idle                     suspended
 //	Pending (Resuming)    acquire             it is asked for                suspended, if that was still to do
-//	Queued                controller/places   at rest, and no place is free
-//	Pending (Creating)    controller/places   at rest, and it has a place    set to run
+//	Queued                capacity controller at rest, and no capacity is left
+//	Pending (Creating)    capacity controller at rest, and it has capacity    set to run
 //
-// So a claim that has begun to sleep is never Bound to its old pod again, and a new leader sees from the two objects what is left to do.
+// So a claim that is being suspended is never Bound to its old pod again, and a new leader sees from the two objects what is left to do.
 
-// MaxAsleep is the number of suspended claims at which a runtime refuses requests that lead to more. Each keeps the
+// MaxSuspended is the number of suspended claims at which a runtime refuses requests that lead to more. Each keeps the
 // address of a Service and space in the store, which all runtimes share. Sandboxes that already run are still suspended
 // when they are idle, because nobody could be told of a refusal.
-const MaxAsleep = 1000
+const MaxSuspended = 1000
 
-// Asleep says whether a claim's sandbox is suspended, or about to be, and nobody has asked for it since.
-func Asleep(claim *v1alpha1.SandboxClaim) bool { return isPendingFor(claim, v1alpha1.ReasonSuspended) }
+// IsSuspended says whether a claim's sandbox is suspended, or about to be, and nobody has asked for it since.
+func IsSuspended(claim *v1alpha1.SandboxClaim) bool {
+	return isPendingFor(claim, v1alpha1.ReasonSuspended)
+}
 
-// Resuming says whether a claim that slept was acquired, and nothing is decided about its place yet.
+// Resuming says whether a claim that was suspended was acquired, and nothing is decided about its capacity yet.
 func Resuming(claim *v1alpha1.SandboxClaim) bool { return isPendingFor(claim, v1alpha1.ReasonResuming) }
 
 // WantsNoPod says whether a claim's Sandbox must be suspended.
-func WantsNoPod(claim *v1alpha1.SandboxClaim) bool { return Asleep(claim) || Resuming(claim) }
+func WantsNoPod(claim *v1alpha1.SandboxClaim) bool { return IsSuspended(claim) || Resuming(claim) }
 
 func isPendingFor(claim *v1alpha1.SandboxClaim, reason string) bool {
 	return claim.Status.Phase == v1alpha1.PhasePending && v1alpha1.ReadyCondition(claim.Status.Conditions).Reason == reason
@@ -45,19 +47,19 @@ func isPendingFor(claim *v1alpha1.SandboxClaim, reason string) bool {
 
 func WasWoken(claim *v1alpha1.SandboxClaim) bool { return claim.Status.WokenAt != nil }
 
-// AskedAt is the time by which a claim waits for a place; zero if it has none.
+// AskedAt is the time by which a claim waits for capacity; zero if it has none.
 func AskedAt(claim *v1alpha1.SandboxClaim) time.Time {
 	return ptr.Deref(cmp.Or(claim.Status.WokenAt, claim.Status.QueuedAt), metav1.MicroTime{}).Time
 }
 
-// WaitsToWake says whether a claim that slept was acquired, and has no place yet.
+// WaitsToWake says whether a claim that was suspended was acquired, and has no capacity yet.
 func WaitsToWake(claim *v1alpha1.SandboxClaim) bool {
 	return Resuming(claim) || WaitsForCapacity(claim) && WasWoken(claim)
 }
 
-// Wake marks a claim as asked for if it sleeps, and says whether it did.
+// Wake marks a claim as asked for if it is suspended, and says whether it did.
 func Wake(claim *v1alpha1.SandboxClaim, now time.Time) bool {
-	if !Asleep(claim) {
+	if !IsSuspended(claim) {
 		return false
 	}
 	claim.Status.WokenAt = &metav1.MicroTime{Time: now}
@@ -74,17 +76,17 @@ func SuspendedVerdict(why string) Verdict {
 	return Pending(v1alpha1.ReasonSuspended, "the sandbox is suspended, and the next acquire resumes it with its files: "+why)
 }
 
-// Follows says whether a claim's status is copied from its Sandbox. From its suspension until it has a place again, it is not.
+// Follows says whether a claim's status is copied from its Sandbox. From its suspension until it has capacity again, it is not.
 func Follows(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) bool {
-	return !maySleep(s) || !WantsNoPod(claim) && !s.Suspends()
+	return !maySuspend(s) || !WantsNoPod(claim) && !s.Suspends()
 }
 
-func maySleep(s *v1alpha1.Sandbox) bool {
+func maySuspend(s *v1alpha1.Sandbox) bool {
 	return s != nil && CanSuspend(&s.Spec) && s.Status.ReadyAt != nil && s.DeletionTimestamp == nil && s.Status.Phase != v1alpha1.SandboxFailed
 }
 
-// Sleep is what decides whether a claim sleeps instead of ending, and for how long.
-type Sleep struct {
+// SuspensionPolicy is what decides whether a claim is suspended instead of ending, and for how long.
+type SuspensionPolicy struct {
 	Sandbox   *v1alpha1.Sandbox // the claim's; nil if it has none
 	Abandoned bool              // the claim waits to wake, and its wait lease has run out
 	Retention Retention
@@ -102,7 +104,7 @@ func (r Retention) End(claim *v1alpha1.SandboxClaim) *metav1.Time {
 	switch {
 	case Overdue(claim):
 		return &metav1.Time{Time: claim.Status.Suspension.Deadline.Truncate(time.Second)}
-	case Asleep(claim) && claim.Status.LastUsedAt != nil:
+	case IsSuspended(claim) && claim.Status.LastUsedAt != nil:
 		return &metav1.Time{Time: r.after(claim.Status.LastUsedAt.Time).Truncate(time.Second)}
 	}
 	return nil
@@ -112,9 +114,9 @@ func (r Retention) after(suspendedAt time.Time) time.Time {
 	return slices.MaxFunc([]time.Time{suspendedAt, r.StoreSince}, time.Time.Compare).Add(r.Duration)
 }
 
-// Expire is the package's Expire, except that a claim that may sleep ends only by its release or after the retention.
+// Expire is the package's Expire, except that a claim that may be suspended ends only by its release or after the retention.
 // In a class with snapshots, the files must be saved first.
-func (s Sleep) Expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime, now time.Time) (Expiry, time.Duration) {
+func (s SuspensionPolicy) Expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime, now time.Time) (Expiry, time.Duration) {
 	expiry, after := s.expire(claim, runtime, now)
 	if s.Sandbox == nil || !s.Sandbox.Spec.Class.Snapshots {
 		return expiry, after
@@ -125,24 +127,24 @@ func (s Sleep) Expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.Agent
 	return expiry, after
 }
 
-func (s Sleep) expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime,
+func (s SuspensionPolicy) expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime,
 	now time.Time) (Expiry, time.Duration) {
 	expiry, after := Expire(claim, runtime, now)
 	switch {
 	case expiry.Cause == ExpiredRelease, expiry.Cause == ExpiredStopped, expiry.Cause == ExpiredUnsaved:
-	case claim.DeletionTimestamp != nil, claim.Status.BoundAt == nil, !maySleep(s.Sandbox):
+	case claim.DeletionTimestamp != nil, claim.Status.BoundAt == nil, !maySuspend(s.Sandbox):
 	case isPendingFor(claim, v1alpha1.ReasonResumeFailed):
 		return Expiry{Suspend: ptr.To(SuspendedVerdict("its last resume has failed: " + ResumeFailure(claim)))}, 0
 	case Suspending(claim):
 		return Expiry{Suspend: ptr.To(SuspendedVerdict(requestedSuspension))}, 0
 	case expiry.Stop != nil:
 		expiry.Stop.Suspend = suspendsAtEnd(claim) || WasWoken(claim) && claim.Status.Phase != v1alpha1.PhaseBound
-	case Asleep(claim) && claim.Status.LastUsedAt != nil:
+	case IsSuspended(claim) && claim.Status.LastUsedAt != nil:
 		end := s.Retention.after(claim.Status.LastUsedAt.Time)
 		if left := end.Sub(now); left > 0 {
 			return Expiry{}, min(cmp.Or(after, left), left)
 		}
-		return Expiry{Delete: true, Cause: ExpiredAsleep, RetainedUntil: end}, 0
+		return Expiry{Delete: true, Cause: ExpiredSuspension, RetainedUntil: end}, 0
 	case !s.Sandbox.Spec.Class.SuspendIdle && !suspendsAtEnd(claim) && (expiry.Cause == ExpiredIdle || !WasWoken(claim)):
 	case expiry.Cause == ExpiredIdle:
 		return Expiry{Suspend: ptr.To(SuspendedVerdict(fmt.Sprintf("nobody used it for %s", runtime.IdleTimeout())))}, 0

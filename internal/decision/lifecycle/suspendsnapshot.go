@@ -151,7 +151,7 @@ func (f SuspensionFacts) Advance(claim *v1alpha1.SandboxClaim) (*v1alpha1.Sandbo
 	switch {
 	case suspension.Failures > 0 && untilAttempt > 0:
 		return nil, untilAttempt
-	case !maySleep(f.Sandbox):
+	case !maySuspend(f.Sandbox):
 		f.fail(claim, v1alpha1.ReasonOriginLost, "its Sandbox was deleted")
 	case taken != nil && taken.Status.Phase == v1alpha1.SnapshotReady:
 		claim.Status.SnapshotRef = ReferenceTo(taken)

@@ -3,10 +3,10 @@ package fairshare
 
 import "sync"
 
-// Limit is a number of places. A holder gets one more only while more are free than it holds. So one holder gets half of them at most, and only a
+// Limit is a number of slots. A holder gets one more only while more are free than it holds. So one holder gets half of them at most, and only a
 // holder who has none can take the last one.
 type Limit[Holder comparable] struct {
-	places int
+	slots int
 	// guaranteed is how many a holder gets even if none are free.
 	guaranteed int
 
@@ -15,22 +15,22 @@ type Limit[Holder comparable] struct {
 	by    map[Holder]int
 }
 
-// New returns a limit with this many places.
-func New[Holder comparable](places int) *Limit[Holder] {
-	return &Limit[Holder]{places: places, by: map[Holder]int{}}
+// New returns a limit with this many slots.
+func New[Holder comparable](slots int) *Limit[Holder] {
+	return &Limit[Holder]{slots: slots, by: map[Holder]int{}}
 }
 
 // NewWithGuarantee returns a limit under which each holder can have the guaranteed number, even beyond the total. Use it where holders are
 // addresses, since a few of them together could otherwise lock out all others.
-func NewWithGuarantee[Holder comparable](places, guaranteed int) *Limit[Holder] {
-	return &Limit[Holder]{places: places, guaranteed: guaranteed, by: map[Holder]int{}}
+func NewWithGuarantee[Holder comparable](slots, guaranteed int) *Limit[Holder] {
+	return &Limit[Holder]{slots: slots, guaranteed: guaranteed, by: map[Holder]int{}}
 }
 
-// Take takes a place, and says whether there was one for this holder.
+// Take takes a slot, and says whether there was one for this holder.
 func (l *Limit[Holder]) Take(holder Holder) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.by[holder] >= max(l.places-l.taken, l.guaranteed) {
+	if l.by[holder] >= max(l.slots-l.taken, l.guaranteed) {
 		return false
 	}
 	l.by[holder]++
@@ -38,7 +38,7 @@ func (l *Limit[Holder]) Take(holder Holder) bool {
 	return true
 }
 
-// Return returns a place that the holder has taken.
+// Return returns a slot that the holder has taken.
 func (l *Limit[Holder]) Return(holder Holder) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// takeAll takes places until there are no more for this holder.
+// takeAll takes slots until there are no more for this holder.
 func takeAll(l *Limit[string], holder string) int {
 	n := 0
 	for l.Take(holder) {
@@ -16,8 +16,8 @@ func takeAll(l *Limit[string], holder string) int {
 }
 
 func TestLimit_OneHolder_GetsHalf(t *testing.T) {
-	for places, want := range map[int]int{0: 0, 1: 1, 2: 1, 10: 5, 1000: 500} {
-		require.Equal(t, want, takeAll(New[string](places), "a"), "of %d places", places)
+	for slots, want := range map[int]int{0: 0, 1: 1, 2: 1, 10: 5, 1000: 500} {
+		require.Equal(t, want, takeAll(New[string](slots), "a"), "of %d places", slots)
 	}
 }
 

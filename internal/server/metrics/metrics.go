@@ -72,7 +72,7 @@ func init() {
 	for _, cause := range []string{"hung_up", "session_limit", "instance_limit", "lease_expired"} {
 		Withdrawals.WithLabelValues(cause)
 	}
-	for _, cause := range []lifecycle.ExpiryCause{lifecycle.ExpiredRelease, lifecycle.ExpiredStopped, lifecycle.ExpiredIdle, lifecycle.ExpiredAsleep,
+	for _, cause := range []lifecycle.ExpiryCause{lifecycle.ExpiredRelease, lifecycle.ExpiredStopped, lifecycle.ExpiredIdle, lifecycle.ExpiredSuspension,
 		lifecycle.ExpiredPending, lifecycle.ExpiredQueued, lifecycle.ExpiredFailed, lifecycle.ExpiredUnsaved,
 		lifecycle.ExpiredGroup, lifecycle.ExpiredUnfit} {
 		Ended.WithLabelValues(string(cause))

@@ -19,7 +19,7 @@ import (
 const CachePoll = 10 * time.Millisecond
 
 // CacheSync delays the first reconcile until the cache has all that etcd has. Otherwise a new leader would miss the last writes of the
-// previous leader, and give a place away twice. The zero value is ready.
+// previous leader, and give capacity away twice. The zero value is ready.
 type CacheSync struct {
 	mu   sync.Mutex
 	done bool

@@ -34,8 +34,8 @@ type Event struct {
 	Note               string
 }
 
-// Tell records an Event, unless Regarding is nil.
-func (e Events) Tell(event Event) {
+// Record records an Event, unless Regarding is nil.
+func (e Events) Record(event Event) {
 	if event.Regarding == nil {
 		return
 	}

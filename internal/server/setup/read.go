@@ -41,12 +41,6 @@ func IndexByRuntime(ctx context.Context, own cache.Cache) error {
 	return nil
 }
 
-// OfRuntime returns the claims and the Sandboxes of an AgentRuntime. They belong to the cache and must not be changed.
-func OfRuntime(ctx context.Context, own Cluster,
-	runtime types.NamespacedName) ([]*v1alpha1.SandboxClaim, []*v1alpha1.Sandbox, error) {
-	return NamedOfRuntime(ctx, own, runtime, nil)
-}
-
 // NamedOfRuntime is OfRuntime for the objects that have one of these names, or for all if the set is nil.
 func NamedOfRuntime(ctx context.Context, own Cluster, runtime types.NamespacedName,
 	names sets.Set[string]) ([]*v1alpha1.SandboxClaim, []*v1alpha1.Sandbox, error) {

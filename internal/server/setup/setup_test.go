@@ -61,8 +61,8 @@ func TestSandboxSpecChanged(t *testing.T) {
 func TestTell_ALongNoteIsClipped_AndAnEventAboutNoObjectIsNotRecorded(t *testing.T) {
 	recorder := events.NewFakeRecorder(2)
 	to := Events{Recorder: recorder}
-	to.Tell(Event{Regarding: RuntimeRef(nil), Note: "nothing"})
-	to.Tell(Event{Regarding: &corev1.ObjectReference{}, Type: "Normal", Reason: "R", Note: strings.Repeat("é", maxNoteBytes)})
+	to.Record(Event{Regarding: RuntimeRef(nil), Note: "nothing"})
+	to.Record(Event{Regarding: &corev1.ObjectReference{}, Type: "Normal", Reason: "R", Note: strings.Repeat("é", maxNoteBytes)})
 	note := strings.TrimPrefix(waittest.Receive(t, recorder.Events), "Normal R ")
 	assert.LessOrEqual(t, len(note), maxNoteBytes, "the API server refuses a longer one")
 	assert.True(t, utf8.ValidString(note))

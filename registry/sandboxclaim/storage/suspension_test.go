@@ -92,7 +92,7 @@ func reachSuspensionLimit(w *world) *sandbox.SandboxClaim {
 	other.Status.Phase = sandbox.PhasePending
 	other.Status.SandboxName = "box"
 	other.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonSuspended}}
-	for i := range lifecycle.MaxAsleep {
+	for i := range lifecycle.MaxSuspended {
 		other.Name = fmt.Sprint(i)
 		w.writes.Waiters.Backlog.Set(other, true)
 	}

@@ -40,7 +40,7 @@ type AcquireFacts struct {
 type AcquireStep int
 
 const (
-	StepCreate          AcquireStep = iota // create the claim, if its session has room for it
+	StepCreate          AcquireStep = iota // create the claim, if its session's limits allow it
 	StepUse                                // record that the claim is in use, and answer with it
 	StepRenew                              // record the earlier use, and answer with the claim
 	StepAnswer                             // answer with the claim
@@ -63,7 +63,7 @@ const (
 	RefuseNotResumed // the call has resumed the sandbox, and its snapshot could not be restored
 	RefuseVanished   // somebody deleted the claim twice while this call waited for it
 	RefuseFailed     // the claim failed
-	RefuseFull       // its session has no room for the claim; if this call created it, delete it first
+	RefuseFull       // its session is full; if this call created it, delete it first
 
 	StepWithdrawMember // delete the claim, which has failed and cannot be replaced in its group, and refuse the call
 )
@@ -83,7 +83,7 @@ func NextStep(in AcquireFacts) AcquireStep {
 		return RefuseDeleted
 	case deleted, lifecycle.Ends(claim):
 		return StepWaitUntilGone
-	case in.KeepSuspended && (lifecycle.Asleep(claim) || lifecycle.Suspending(claim)):
+	case in.KeepSuspended && (lifecycle.IsSuspended(claim) || lifecycle.Suspending(claim)):
 		return RefuseSuspended
 	case mounts.Refused(claim) != nil && !in.DryRun && !in.Renews && !in.Retries:
 		return StepWithdrawMount
@@ -107,9 +107,9 @@ func NextStep(in AcquireFacts) AcquireStep {
 		return StepAnswer // a release that was scheduled after this call began is not cancelled
 	case claim.Status.Phase == v1alpha1.PhaseBound:
 		return StepUse
-	case lifecycle.Asleep(claim) && in.Recorded && lifecycle.ResumeFailure(claim) != "":
+	case lifecycle.IsSuspended(claim) && in.Recorded && lifecycle.ResumeFailure(claim) != "":
 		return RefuseNotResumed
-	case lifecycle.Asleep(claim) && in.Recorded:
+	case lifecycle.IsSuspended(claim) && in.Recorded:
 		return StepAnswer // it was suspended while this call waited, and its message says why
 	case in.Full != "":
 		return RefuseFull

@@ -40,7 +40,7 @@ func WaitEndsSoon(current *v1alpha1.WaitLease, seconds int32, now time.Time) boo
 
 // KeepWaiting postpones the expiry of a claim that is not Bound, for a caller who has set keepWaiting.
 func KeepWaiting(claim *v1alpha1.SandboxClaim, now time.Time) {
-	waits := claim.Status.Phase == v1alpha1.PhaseQueued || claim.Status.Phase == v1alpha1.PhasePending && !lifecycle.Asleep(claim)
+	waits := claim.Status.Phase == v1alpha1.PhaseQueued || claim.Status.Phase == v1alpha1.PhasePending && !lifecycle.IsSuspended(claim)
 	if waits && now.Sub(lifecycle.AskedAt(claim)) < v1alpha1.MaxKeepWaiting {
 		claim.Status.LastUsedAt = &metav1.MicroTime{Time: now}
 	}
@@ -52,7 +52,7 @@ func duration(lease *v1alpha1.WaitLease) time.Duration {
 	return time.Duration(lease.DurationSeconds) * time.Second
 }
 
-// Withdraw says whether a claim is to be deleted, or to sleep again, because nobody waits for it any longer. If not, it gives after how long to ask again; zero means
+// Withdraw says whether a claim is to be deleted, or suspended again, because nobody waits for it any longer. If not, it gives after how long to ask again; zero means
 // that nothing will change. seen is when the caller first saw the current lease: its renewTime is by the clock of another replica.
 func Withdraw(claim *v1alpha1.SandboxClaim, seen, now time.Time) (due bool, after time.Duration) {
 	if claim.Status.Wait == nil || !Withdrawable(claim) && !lifecycle.WaitsToWake(claim) {

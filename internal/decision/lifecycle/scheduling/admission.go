@@ -62,7 +62,7 @@ func waitsFor(limit lifecycle.Limit, claim *v1alpha1.SandboxClaim, runtime *omni
 	return lifecycle.Queued(lifecycle.QueuedReasons[limit], message)
 }
 
-// SessionIsFull says which limit of its session leaves no room for a claim, and what to do. It does not say how many claims the session has:
+// SessionIsFull says which limit of its session refuses a claim, and what to do. It does not say how many claims the session has:
 // these can be more than the limit, if that was lowered.
 func SessionIsFull(limit lifecycle.Limit, claim *v1alpha1.SandboxClaim, limits lifecycle.SessionLimits) string {
 	if limit == lifecycle.LimitPerSession {

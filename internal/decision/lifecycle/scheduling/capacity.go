@@ -22,8 +22,8 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 )
 
-// Capacity decides which claims of an AgentRuntime get a sandbox, and which Sandboxes stand free. Each Sandbox takes one of the runtime's
-// maxConcurrent places, free or bound, from its creation until its pod is gone, and none while it is at rest. Places does not change the objects.
+// Capacity decides which claims of an AgentRuntime get a sandbox, and which Sandboxes are kept free. Each Sandbox counts against the runtime's
+// maxConcurrent, free or bound, from its creation until its pod is gone, but not while it is at rest. Capacity does not change the objects.
 type Capacity struct {
 	Runtime   *omniav1alpha1.AgentRuntime // nil if there is none
 	Claims    []*v1alpha1.SandboxClaim    // all claims of the runtime that are not in Settled
@@ -95,14 +95,14 @@ func (p Capacity) Unbound() []*v1alpha1.SandboxClaim {
 	return out
 }
 
-// maxUnremoved is how many ended Sandboxes of a runtime may wait for the removal of their directories without taking a place. Where nothing can
+// maxUnremoved is how many ended Sandboxes of a runtime may wait for the removal of their directories without taking capacity. Where nothing can
 // be removed, they would otherwise fill the store that all runtimes share.
 const maxUnremoved = 1000
 
-// MaxWaiting is how many claims of a runtime may wait for a place. Each costs memory and storage that all runtimes share.
+// MaxWaiting is how many claims of a runtime may wait for capacity. Each costs memory and storage that all runtimes share.
 func MaxWaiting(runtime *omniav1alpha1.AgentRuntime) int { return int(runtime.MaxConcurrent()) + 100 }
 
-// Decision is what Places decides.
+// Decision is what Capacity decides.
 type Decision struct {
 	Placements []Placement
 	Pools      []PoolPlan
@@ -138,19 +138,19 @@ type Placement struct {
 }
 
 // Decide decides about each claim without a sandbox, in the order in which they get one: first those whose Sandbox was
-// lost, then the oldest. When no place is free, all later claims wait too, unless a free Sandbox fits them. A claim
-// that waits because of its session's limits holds up no other. The pools get the places that no claim needs.
+// lost, then the oldest. When no capacity is left, all later claims wait too, unless a free Sandbox fits them. A claim
+// that waits because of its session's limits holds up no other. The pools get the capacity that no claim needs.
 func (p Capacity) Decide() Decision {
 	all := len(p.Sandboxes)
 	p.Sandboxes = slices.DeleteFunc(slices.Clone(p.Sandboxes), func(s *v1alpha1.Sandbox) bool { return lifecycle.OnlyFilesLeft(s) })
-	room := int(p.Runtime.MaxConcurrent()) - len(p.Settled) - max(len(p.Sandboxes), all-maxUnremoved)
+	available := int(p.Runtime.MaxConcurrent()) - len(p.Settled) - max(len(p.Sandboxes), all-maxUnremoved)
 	for _, s := range p.Sandboxes {
 		if s.AtRest() {
-			room++
+			available++
 		}
 	}
 	bound, extra := p.bound()
-	free := newStock(p.Sandboxes, p.Now)
+	free := newFreeList(p.Sandboxes, p.Now)
 	free.images = p.NodeImages
 	out := Decision{Delete: append(extra, free.remove(p.servesNobody)...)}
 	session := lifecycle.NewSessionCounts(p.Runtime.MaxPerSession(), len(p.Claims))
@@ -162,7 +162,7 @@ func (p Capacity) Decide() Decision {
 		if lifecycle.Admitted(claim) || bound[claim.UID] != nil {
 			session.Add(claim)
 		}
-		if s := bound[claim.UID]; s == nil || !lifecycle.Admitted(claim) || s.Name != claim.Status.SandboxName || wantsPlace(claim, s) {
+		if s := bound[claim.UID]; s == nil || !lifecycle.Admitted(claim) || s.Name != claim.Status.SandboxName || needsCapacity(claim, s) {
 			waiting = append(waiting, claim)
 		}
 	}
@@ -171,15 +171,15 @@ func (p Capacity) Decide() Decision {
 	waiting, groupOf := p.queueGroups(waiting, bound)
 	out.Placements = make([]Placement, 0, len(waiting))
 	ending, soon := p.ending(), p.aboutToBeFree()
-	for range min(-room-ending-len(out.Delete), len(free.free)) { // or a lowered limit would never take effect
+	for range min(-available-ending-len(out.Delete), len(free.free)) { // or a lowered limit would never take effect
 		out.Delete = append(out.Delete, free.dropUsed()...)
 	}
 	p.unblock(bound, free, &out)
 	var groupAhead *queuedGroup // the first that waits for capacity
-	lacking := 0                // places, for claims
+	lacking := 0                // capacity, for claims
 	for _, claim := range waiting {
 		placement := Placement{Claim: claim, Sandbox: bound[claim.UID], Verdict: lifecycle.Creating()}
-		available := room
+		available := available
 		if lacking > 0 { // what is left is kept for a group that needs more
 			available = 0
 		}
@@ -188,7 +188,7 @@ func (p Capacity) Decide() Decision {
 			placement = p.decideMember(claim, groupOf[claim.UID], session, available)
 		case placement.Sandbox == nil:
 			placement = p.decide(claim, session, free, available)
-		case wantsPlace(claim, placement.Sandbox):
+		case needsCapacity(claim, placement.Sandbox):
 			placement = p.wake(claim, placement.Sandbox, free, available)
 		}
 		if p.awaitsHandover(placement, soon) {
@@ -196,7 +196,7 @@ func (p Capacity) Decide() Decision {
 			continue
 		}
 		if placement.Create != nil || placement.Wake {
-			room--
+			available--
 		}
 		if placement.Verdict.Reason == v1alpha1.ReasonCeilingReached && !placement.reserves {
 			groupAhead = cmp.Or(groupAhead, groupOf[claim.UID])
@@ -204,19 +204,19 @@ func (p Capacity) Decide() Decision {
 				placement.Verdict = waitsBehindGroup(claim, p.Runtime)
 			}
 			lacking++
-			if lacking > room+ending+len(out.Delete) { // or later claims could pass a reused pod on for ever
+			if lacking > available+ending+len(out.Delete) { // or later claims could pass a reused pod on for ever
 				out.Delete = append(out.Delete, free.dropUsed()...)
 			}
 		}
 		out.Placements = append(out.Placements, placement)
 	}
 	p.nameOverdue(out.Placements)
-	out.Delete = append(out.Delete, free.drop(lacking-room-ending-len(out.Delete))...)
-	roomSoon := max(room+ending+len(out.Delete), 0)
+	out.Delete = append(out.Delete, free.drop(lacking-available-ending-len(out.Delete))...)
+	availableSoon := max(available+ending+len(out.Delete), 0)
 	if lacking > 0 {
-		room, roomSoon = 0, 0
+		available, availableSoon = 0, 0
 	}
-	out.Pools = p.planPools(free, room, roomSoon)
+	out.Pools = p.planPools(free, available, availableSoon)
 	for i := range out.Pools {
 		out.Pools[i].Delete = p.linger(out.Pools[i].Delete, &out)
 	}
@@ -228,7 +228,7 @@ func (p Capacity) Decide() Decision {
 // endingTime is how long a Sandbox that is being deleted is expected to take. On a node that no longer answers, it may take for ever.
 const endingTime = time.Minute
 
-// ending is how many Sandboxes are being deleted, whose places will be free soon.
+// ending is how many Sandboxes are being deleted, whose capacity will be free soon.
 func (p Capacity) ending() int {
 	count := 0
 	for _, s := range p.Sandboxes {
@@ -260,7 +260,7 @@ func (p Capacity) Surplus() []*v1alpha1.SandboxClaim {
 }
 
 // decide decides about a claim that no Sandbox is bound to.
-func (p Capacity) decide(claim *v1alpha1.SandboxClaim, session *lifecycle.SessionCounts, free *stock, room int) Placement {
+func (p Capacity) decide(claim *v1alpha1.SandboxClaim, session *lifecycle.SessionCounts, free *freeList, available int) Placement {
 	class := p.Classes[claim.Spec.ClassRef]
 	if verdict, refused := Refuse(Admission{Claim: claim, Runtime: p.Runtime, Class: class}); refused {
 		return Placement{Claim: claim, Verdict: verdict}
@@ -281,7 +281,7 @@ func (p Capacity) decide(claim *v1alpha1.SandboxClaim, session *lifecycle.Sessio
 	if existing := free.take(want); existing != nil {
 		return assign(claim, existing, want)
 	}
-	if room <= 0 {
+	if available <= 0 {
 		return Placement{Claim: claim, Verdict: waitsFor(lifecycle.LimitConcurrent, claim, p.Runtime)}
 	}
 	return Placement{Claim: claim, Verdict: lifecycle.Creating(), Create: want}
@@ -337,7 +337,7 @@ func (p Capacity) bound() (byClaim map[types.UID]*v1alpha1.Sandbox, extra []*v1a
 	return byClaim, extra
 }
 
-// PositionInQueue is 1 if a claim gets the next place of its runtime, 2 if one of the runtime's other claims gets one before it, and so on.
+// PositionInQueue is 1 if a claim is the next of its runtime to be admitted, 2 if one other claim comes before it, and so on.
 func PositionInQueue(claim *v1alpha1.SandboxClaim, ofRuntime []v1alpha1.SandboxClaim) int {
 	place := 1
 	for i := range ofRuntime {
@@ -365,7 +365,7 @@ func ClaimsAhead(queued *v1alpha1.SandboxClaim, ofRuntime []*v1alpha1.SandboxCla
 	return count
 }
 
-// comesBefore orders claims for admission: first those that were admitted before, then the oldest. One that wakes has given up its place, and
+// comesBefore orders claims for admission: first those that were admitted before, then the oldest. One that wakes has given up its capacity, and
 // counts as new.
 func comesBefore(a, b *v1alpha1.SandboxClaim) int {
 	if first := lifecycle.Admitted(a) && !lifecycle.WasWoken(a); first != (lifecycle.Admitted(b) && !lifecycle.WasWoken(b)) {

@@ -11,7 +11,7 @@ import (
 )
 
 // BenchmarkPlaces decides on the claims of a runtime that has reached its maxConcurrent: half of them are Bound, and half are Queued.
-func BenchmarkPlaces(b *testing.B) {
+func BenchmarkCapacity(b *testing.B) {
 	for _, count := range []int{1000, 5000} {
 		var claims []*v1alpha1.SandboxClaim
 		for n := range count {
@@ -22,7 +22,7 @@ func BenchmarkPlaces(b *testing.B) {
 				claims = append(claims, fixture.Waiter(uid, n, fixture.In(v1alpha1.PhaseQueued)))
 			}
 		}
-		p := placesOf(ceilings(int32(count/2), 3), claims...)
+		p := capacityOf(ceilings(int32(count/2), 3), claims...)
 		b.Run(fmt.Sprintf("%d claims", count), func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {

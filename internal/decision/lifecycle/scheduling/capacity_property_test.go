@@ -15,9 +15,9 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/internal/fixture"
 )
 
-// anyPlaces draws from few sessions, sandboxes and times, so that limits are reached and some claims are equally old.
-func anyPlaces(r *rand.Rand) Capacity {
-	p := placesOf(ceilings(r.Int32N(9), r.Int32N(4)))
+// anyCapacity draws from few sessions, sandboxes and times, so that limits are reached and some claims are equally old.
+func anyCapacity(r *rand.Rand) Capacity {
+	p := capacityOf(ceilings(r.Int32N(9), r.Int32N(4)))
 	for i := range r.IntN(13) {
 		claim := fixture.Waiter(types.UID(rune('a'+i)), r.IntN(5),
 			of(oneOf(r, "s", "t", "u")),
@@ -47,12 +47,12 @@ func anyPlaces(r *rand.Rand) Capacity {
 
 func oneOf[T any](r *rand.Rand, values ...T) T { return values[r.IntN(len(values))] }
 
-// forAnyPlaces checks many random Places, which are the same in each run.
-func forAnyPlaces(t *testing.T, check func(t *testing.T, r *rand.Rand, p Capacity)) {
+// forAnyCapacity checks many random Capacity, which are the same in each run.
+func forAnyCapacity(t *testing.T, check func(t *testing.T, r *rand.Rand, p Capacity)) {
 	t.Helper()
 	for seed := range uint64(5000) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		if check(t, r, anyPlaces(r)); t.Failed() {
+		if check(t, r, anyCapacity(r)); t.Failed() {
 			t.Fatalf("with seed %d", seed)
 		}
 	}
@@ -83,10 +83,10 @@ func heldBySession(d Placement) bool {
 }
 
 // TestPlaces_AnyClaims checks for random claims and Sandboxes what the tables check for some.
-func TestPlaces_AnyClaims(t *testing.T) {
-	forAnyPlaces(t, func(t *testing.T, r *rand.Rand, p Capacity) {
+func TestCapacity_AnyClaims(t *testing.T) {
+	forAnyCapacity(t, func(t *testing.T, r *rand.Rand, p Capacity) {
 		decided := p.Decide().Placements
-		after := placesOf(p.Runtime)
+		after := capacityOf(p.Runtime)
 		after.Claims, after.Sandboxes = slices.Clone(p.Claims), slices.Clone(p.Sandboxes)
 		uids, waits := []string{}, false
 		for _, d := range decided {
@@ -128,7 +128,7 @@ func TestPlaces_AnyClaims(t *testing.T) {
 
 func TestSetAsideSettled_ChangesNoDecision(t *testing.T) {
 	settled := 0
-	forAnyPlaces(t, func(t *testing.T, r *rand.Rand, p Capacity) {
+	forAnyCapacity(t, func(t *testing.T, r *rand.Rand, p Capacity) {
 		for _, s := range slices.Clone(p.Sandboxes) {
 			switch r.IntN(8) {
 			case 0:
@@ -149,8 +149,8 @@ func TestSetAsideSettled_ChangesNoDecision(t *testing.T) {
 }
 
 // TestPlaces_AnyClaims_SessionLimitsHold counts the claims of each session after a pass.
-func TestPlaces_AnyClaims_SessionLimitsHold(t *testing.T) {
-	forAnyPlaces(t, func(t *testing.T, _ *rand.Rand, p Capacity) {
+func TestCapacity_AnyClaims_SessionLimitsHold(t *testing.T) {
+	forAnyCapacity(t, func(t *testing.T, _ *rand.Rand, p Capacity) {
 		created := map[types.UID]bool{}
 		for _, d := range p.Decide().Placements {
 			created[d.Claim.UID] = d.Create != nil

@@ -42,8 +42,8 @@ var (
 	anyClass = Classes{{}: fixture.PlainClass}
 )
 
-// placesOf is a runtime with these claims. Each admitted claim has its Sandbox.
-func placesOf(runtime *omniav1alpha1.AgentRuntime, claims ...*v1alpha1.SandboxClaim) Capacity {
+// capacityOf is a runtime with these claims. Each admitted claim has its Sandbox.
+func capacityOf(runtime *omniav1alpha1.AgentRuntime, claims ...*v1alpha1.SandboxClaim) Capacity {
 	p := Capacity{Runtime: runtime, Claims: claims, Classes: anyClass}
 	for _, claim := range claims {
 		if lifecycle.Admitted(claim) {
@@ -72,20 +72,20 @@ func outcome(decided []Placement) string {
 	return strings.Join(out, ", ")
 }
 
-// placesCase is a runtime with claims as in placesOf, and the outcome.
-type placesCase struct {
+// capacityCase is a runtime with claims as in capacityOf, and the outcome.
+type capacityCase struct {
 	runtime *omniav1alpha1.AgentRuntime
 	claims  fixture.ClaimList
 	want    string
 }
 
-func (c placesCase) check(t *testing.T) {
-	assert.Equal(t, c.want, outcome(placesOf(c.runtime, c.claims...).Decide().Placements))
+func (c capacityCase) check(t *testing.T) {
+	assert.Equal(t, c.want, outcome(capacityOf(c.runtime, c.claims...).Decide().Placements))
 }
 
-func TestPlaces_MaxConcurrent(t *testing.T) {
+func TestCapacity_MaxConcurrent(t *testing.T) {
 	x, a, b, c := fixture.Holder("x"), fixture.Waiter("a", 0), fixture.Waiter("b", 1), fixture.Waiter("c", 2)
-	tests := map[string]placesCase{
+	tests := map[string]capacityCase{
 		"room for all: all are admitted":  {ceilings(2, 3), fixture.ClaimList{a, b}, "a: created, b: created"},
 		"no room: all wait":               {ceilings(1, 3), fixture.ClaimList{x, a, b}, "a: maxConcurrent, b: maxConcurrent"},
 		"one slot free: one, the oldest":  {ceilings(2, 3), fixture.ClaimList{x, b, a}, "a: created, b: maxConcurrent"},
@@ -104,12 +104,12 @@ func TestPlaces_MaxConcurrent(t *testing.T) {
 	}
 }
 
-func TestPlaces_Order(t *testing.T) {
+func TestCapacity_Order(t *testing.T) {
 	queuedAt := func(d time.Duration) func(*v1alpha1.SandboxClaim) {
 		return func(claim *v1alpha1.SandboxClaim) { claim.Status.QueuedAt = fixture.At(d) }
 	}
 	createdFirst := func(claim *v1alpha1.SandboxClaim) { claim.CreationTimestamp.Time = fixture.Now.Add(-time.Hour) }
-	tests := map[string]placesCase{
+	tests := map[string]capacityCase{
 		"oldest first, by queuedAt and not by place, name or creation": {
 			ceilings(2, 3), fixture.ClaimList{fixture.Waiter("a", 3, createdFirst), fixture.Waiter("c", 1), fixture.Waiter("b", 2)}, "c: created, b: created, a: maxConcurrent",
 		},
@@ -129,7 +129,7 @@ func TestPlaces_Order(t *testing.T) {
 }
 
 // TestPlaces_Sandboxes has a runtime with one place, and the claim a, which waits for it.
-func TestPlaces_Sandboxes(t *testing.T) {
+func TestCapacity_Sandboxes(t *testing.T) {
 	exists := []*v1alpha1.Sandbox{fixture.SandboxFor("x")}
 	ends := []*v1alpha1.Sandbox{fixture.BeingDeleted(fixture.SandboxFor("x"))}
 	tests := map[string]struct {
@@ -169,9 +169,9 @@ func TestPlaces_Sandboxes(t *testing.T) {
 	}
 }
 
-func TestPlaces_SessionLimits(t *testing.T) {
+func TestCapacity_SessionLimits(t *testing.T) {
 	s := of("s")
-	tests := map[string]placesCase{
+	tests := map[string]capacityCase{
 		"a session's claims are admitted oldest first, and the rest waits": {
 			ceilings(9, 2), fixture.ClaimList{fixture.Waiter("c", 2, s), fixture.Waiter("b", 1, s), fixture.Waiter("a", 0, s)}, "a: created, b: created, c: maxPerSession",
 		},
@@ -195,9 +195,9 @@ func TestPlaces_SessionLimits(t *testing.T) {
 	}
 }
 
-func TestPlaces_MaxInstances(t *testing.T) {
+func TestCapacity_MaxInstances(t *testing.T) {
 	s, shell1, shell2, browser := of("s"), instances("shell/1", 1), instances("shell/2", 1), instances("browser/1", 1)
-	tests := map[string]placesCase{
+	tests := map[string]capacityCase{
 		"maxInstances: the newer instance waits, another sandbox does not": {
 			ceilings(9, 9), fixture.ClaimList{fixture.Waiter("a", 0, s, shell1), fixture.Waiter("b", 1, s, shell2), fixture.Waiter("c", 2, s, browser)},
 			"a: created, b: maxInstances, c: created",
@@ -225,9 +225,9 @@ func TestPlaces_MaxInstances(t *testing.T) {
 	}
 }
 
-func TestPlaces_SeveralLimits(t *testing.T) {
+func TestCapacity_SeveralLimits(t *testing.T) {
 	s := of("s")
-	tests := map[string]placesCase{
+	tests := map[string]capacityCase{
 		"both limits full: maxPerSession is named": {
 			ceilings(9, 1), fixture.ClaimList{fixture.Holder("x", s), fixture.Waiter("a", 0, s, instances("shell/second", 1))}, "a: maxPerSession",
 		},
@@ -243,8 +243,8 @@ func TestPlaces_SeveralLimits(t *testing.T) {
 	}
 }
 
-func TestPlaces_RefusedClaim_FailsAtOnceAndTakesNoPlace(t *testing.T) {
-	p := placesOf(ceilings(1, 3), fixture.Waiter("a", 0), fixture.Waiter("b", 1), fixture.Waiter("c", 2))
+func TestCapacity_RefusedClaim_FailsAtOnceAndTakesNoPlace(t *testing.T) {
+	p := capacityOf(ceilings(1, 3), fixture.Waiter("a", 0), fixture.Waiter("b", 1), fixture.Waiter("c", 2))
 	class := &v1alpha1.SandboxClassSpec{Image: "shell:1"}
 	p.Claims[1].Spec.ClassRef.Name = "exists"
 	p.Classes = Classes{{Name: "exists"}: class}
@@ -255,7 +255,7 @@ func TestPlaces_RefusedClaim_FailsAtOnceAndTakesNoPlace(t *testing.T) {
 	assert.Equal(t, *class, decided[1].Create.Class)
 }
 
-func TestPlaces_Queued(t *testing.T) {
+func TestCapacity_Queued(t *testing.T) {
 	s := of("s")
 	shell := func(handle string) func(*v1alpha1.SandboxClaim) { return instances(handle, 2) }
 	tests := map[string]struct {
@@ -279,7 +279,7 @@ func TestPlaces_Queued(t *testing.T) {
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
-			decided := placesOf(tt.runtime, append(tt.others, fixture.Waiter("a", 0, s, shell("shell/default")))...).Decide().Placements
+			decided := capacityOf(tt.runtime, append(tt.others, fixture.Waiter("a", 0, s, shell("shell/default")))...).Decide().Placements
 			require.Len(t, decided, 1)
 			got := decided[0].Verdict
 			assert.Equal(t, v1alpha1.PhaseQueued, got.Phase)
@@ -297,7 +297,7 @@ func TestSurplus_OldestFailedClaimsBeyondTheLimit(t *testing.T) {
 	for i := range MaxWaiting(runtime) {
 		claims = append(claims, fixture.Waiter(types.UID(fmt.Sprint("new-", i)), 10, fixture.In(v1alpha1.PhaseFailed)))
 	}
-	p := placesOf(runtime, claims...)
+	p := capacityOf(runtime, claims...)
 	assert.Empty(t, p.Surplus())
 	second, first := fixture.Waiter("second", 2, fixture.In(v1alpha1.PhaseFailed)), fixture.Waiter("first", 1, fixture.In(v1alpha1.PhaseFailed))
 	p.Claims = append(p.Claims, second, first)

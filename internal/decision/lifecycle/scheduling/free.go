@@ -10,7 +10,7 @@ import (
 func IsFree(s *v1alpha1.Sandbox) bool { return s.Spec.ClaimRef == nil && s.DeletionTimestamp == nil }
 
 // Fits says whether a free Sandbox is exactly what would be created from this spec. Its pool and its tools image make no difference, so that
-// an upgraded server still binds those that stand. Nor does its volume, if the spec names none: acquire does not know the namespace's.
+// an upgraded server still binds those that exist. Nor does its volume, if the spec names none: acquire does not know the namespace's.
 func Fits(s *v1alpha1.Sandbox, want *v1alpha1.SandboxSpec) bool {
 	have := s.Spec
 	have.PoolName, have.ClaimRef, have.ToolsImage, have.ShutdownTime = want.PoolName, want.ClaimRef, want.ToolsImage, want.ShutdownTime

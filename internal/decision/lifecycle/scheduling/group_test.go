@@ -44,13 +44,13 @@ func groupClass() *v1alpha1.SandboxClassSpec {
 }
 
 func decideWithGroups(limit int32, claims ...fixture.ClaimList) []Placement {
-	p := placesOf(ceilings(limit, 3), slices.Concat(claims...)...)
+	p := capacityOf(ceilings(limit, 3), slices.Concat(claims...)...)
 	p.Classes = Classes{{}: groupClass()}
 	p.SetAsideSettled()
 	return p.Decide().Placements
 }
 
-func TestPlaces_AGroupGetsAllItsCapacityOrNone(t *testing.T) {
+func TestCapacity_AGroupGetsAllItsCapacityOrNone(t *testing.T) {
 	late := fixture.ClaimList{fixture.Waiter("late", 9)}
 	replaced, refused := started(trio("a", 0, 1, 2), 2), trio("a", 0, 1, 2)
 	replaced[2].UID = "stranger"
@@ -79,7 +79,7 @@ func TestPlaces_AGroupGetsAllItsCapacityOrNone(t *testing.T) {
 	}
 }
 
-func TestPlaces_AClaimWaitsBehindAGroup_ItsMessageSaysSo(t *testing.T) {
+func TestCapacity_AClaimWaitsBehindAGroup_ItsMessageSaysSo(t *testing.T) {
 	late, running := fixture.ClaimList{fixture.Waiter("late", 9)}, fixture.ClaimList{fixture.Holder("x")}
 	full := fixture.ClaimList{fixture.Holder("x"), fixture.Holder("y"), fixture.Holder("z")}
 	for name, tt := range map[string]struct {
@@ -108,7 +108,7 @@ func TestPlaces_AClaimWaitsBehindAGroup_ItsMessageSaysSo(t *testing.T) {
 	}
 }
 
-func TestPlaces_AMember_HasItsGroupsUID_AndIsNeitherReusedNorSuspended(t *testing.T) {
+func TestCapacity_AMember_HasItsGroupsUID_AndIsNeitherReusedNorSuspended(t *testing.T) {
 	g := started(trio("a", 0, 1, 2), 2)
 	spec := decideWithGroups(3, g)[0].Create
 	assert.Equal(t, g[0].Status.GroupUID, spec.Group.UID)

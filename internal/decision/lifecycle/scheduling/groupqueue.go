@@ -66,20 +66,20 @@ func (p Capacity) queueGroups(waiting []*v1alpha1.SandboxClaim,
 }
 
 // decideMember is decide for a member of a group. Either all waiting members get a Sandbox, or none does.
-func (p Capacity) decideMember(claim *v1alpha1.SandboxClaim, g *queuedGroup, session *lifecycle.SessionCounts, room int) Placement {
+func (p Capacity) decideMember(claim *v1alpha1.SandboxClaim, g *queuedGroup, session *lifecycle.SessionCounts, available int) Placement {
 	if g.decided == nil {
-		g.decided = p.decideGroup(g, session, room)
+		g.decided = p.decideGroup(g, session, available)
 	}
 	return g.decided[claim.UID]
 }
 
-func (p Capacity) decideGroup(g *queuedGroup, session *lifecycle.SessionCounts, room int) map[types.UID]Placement {
+func (p Capacity) decideGroup(g *queuedGroup, session *lifecycle.SessionCounts, available int) map[types.UID]Placement {
 	group := g.waiting[0].Group()
 	decided := map[types.UID]Placement{}
 	var eligible []Placement
 	missing := g.all.Missing(group)
 	for _, claim := range g.waiting {
-		placement := p.decide(claim, session, &stock{}, math.MaxInt)
+		placement := p.decide(claim, session, &freeList{}, math.MaxInt)
 		if placement.Create != nil {
 			eligible = append(eligible, placement)
 			continue
@@ -95,7 +95,7 @@ func (p Capacity) decideGroup(g *queuedGroup, session *lifecycle.SessionCounts, 
 		case len(missing) > 0:
 			message := "its group waits for the claims of " + strings.Join(missing, ", ")
 			placement = Placement{Claim: claim, Verdict: lifecycle.Queued(v1alpha1.ReasonWaitingForGroup, message)}
-		case room < len(eligible):
+		case available < len(eligible):
 			placement = Placement{Claim: claim, Verdict: waitsFor(lifecycle.LimitConcurrent, claim, p.Runtime)}
 		default:
 			placement.Create.Group = groups.MembershipOf(claim)

@@ -47,7 +47,7 @@ func fitsWithImage(s *v1alpha1.Sandbox, want *v1alpha1.SandboxSpec) bool {
 
 // findForImage returns the index of the best Sandbox that fitsWithImage, or -1. That is one whose node has the image,
 // and then one that needs a restart anyway.
-func (s *stock) findForImage(want *v1alpha1.SandboxSpec) int {
+func (s *freeList) findForImage(want *v1alpha1.SandboxSpec) int {
 	if !want.Class.Reuse || len(s.free) == 0 {
 		return -1
 	}

@@ -40,15 +40,15 @@ func usefulnessOf(s *v1alpha1.Sandbox, now time.Time) usefulness {
 	return starts
 }
 
-// stock is the free Sandboxes of an AgentRuntime, the most useful first, and then the oldest.
-type stock struct {
+// freeList is the free Sandboxes of an AgentRuntime, the most useful first, and then the oldest.
+type freeList struct {
 	free   []*v1alpha1.Sandbox
 	now    time.Time
 	images NodeImages
 }
 
-func newStock(all []*v1alpha1.Sandbox, now time.Time) *stock {
-	s := &stock{now: now}
+func newFreeList(all []*v1alpha1.Sandbox, now time.Time) *freeList {
+	s := &freeList{now: now}
 	for _, one := range all {
 		if IsFree(one) {
 			s.free = append(s.free, one)
@@ -62,7 +62,7 @@ func newStock(all []*v1alpha1.Sandbox, now time.Time) *stock {
 }
 
 // take removes and gives a Sandbox for a claim that would get one with this spec; nil if there is none that is Ready or starts.
-func (s *stock) take(want *v1alpha1.SandboxSpec) *v1alpha1.Sandbox {
+func (s *freeList) take(want *v1alpha1.SandboxSpec) *v1alpha1.Sandbox {
 	for i, one := range s.free {
 		if usefulnessOf(one, s.now) > starts {
 			break
@@ -77,14 +77,14 @@ func (s *stock) take(want *v1alpha1.SandboxSpec) *v1alpha1.Sandbox {
 	return nil
 }
 
-func (s *stock) takeAt(i int) *v1alpha1.Sandbox {
+func (s *freeList) takeAt(i int) *v1alpha1.Sandbox {
 	one := s.free[i]
 	s.free = slices.Delete(s.free, i, i+1)
 	return one
 }
 
 // dropUsed removes and returns the least useful Sandbox that a claim has used, if there is one.
-func (s *stock) dropUsed() []*v1alpha1.Sandbox {
+func (s *freeList) dropUsed() []*v1alpha1.Sandbox {
 	for i, one := range slices.Backward(s.free) {
 		if wasUsed(one) {
 			return []*v1alpha1.Sandbox{s.takeAt(i)}
@@ -94,7 +94,7 @@ func (s *stock) dropUsed() []*v1alpha1.Sandbox {
 }
 
 // drop removes and gives this many of the least useful Sandboxes, or all if there are fewer.
-func (s *stock) drop(count int) []*v1alpha1.Sandbox {
+func (s *freeList) drop(count int) []*v1alpha1.Sandbox {
 	left := len(s.free) - min(max(count, 0), len(s.free))
 	dropped := s.free[left:]
 	s.free = s.free[:left]
@@ -102,7 +102,7 @@ func (s *stock) drop(count int) []*v1alpha1.Sandbox {
 }
 
 // remove removes and gives all Sandboxes of which this is true.
-func (s *stock) remove(isSuch func(*v1alpha1.Sandbox) bool) []*v1alpha1.Sandbox {
+func (s *freeList) remove(isSuch func(*v1alpha1.Sandbox) bool) []*v1alpha1.Sandbox {
 	var such, others []*v1alpha1.Sandbox
 	for _, one := range s.free {
 		if isSuch(one) {

@@ -52,7 +52,7 @@ type Pool struct {
 // PoolPlan is the decision about a pool.
 type PoolPlan struct {
 	Pool
-	// Target is how many Sandboxes should stand free.
+	// Target is how many Sandboxes should be free.
 	Target int
 	// Create is how many Sandboxes are to be created now.
 	Create int
@@ -121,7 +121,7 @@ func PoolOf(pool *v1alpha1.SandboxPool, runtime *omniav1alpha1.AgentRuntime, reg
 
 // DecidePools decides about the pools of an Agent, whose specs are complete. It needs neither a runtime nor claims.
 func (p Capacity) DecidePools() Decision {
-	free := newStock(p.Sandboxes, p.Now)
+	free := newFreeList(p.Sandboxes, p.Now)
 	maybeUsed := free.remove(p.maybeUsed)
 	pools := p.planPools(free, math.MaxInt32, math.MaxInt32)
 	out := Decision{Pools: pools, Delete: append(maybeUsed, free.free...)}
@@ -131,7 +131,7 @@ func (p Capacity) DecidePools() Decision {
 
 // Fitting gives the best free Sandbox that a session may get in place of a new one with this spec; nil if there is none.
 func (p Capacity) Fitting(want *v1alpha1.SandboxSpec) *v1alpha1.Sandbox {
-	free := newStock(p.Sandboxes, p.Now)
+	free := newFreeList(p.Sandboxes, p.Now)
 	free.remove(p.maybeUsed)
 	return free.take(want)
 }
@@ -140,9 +140,9 @@ func (p Capacity) maybeUsed(s *v1alpha1.Sandbox) bool {
 	return s.CreationTimestamp.Time.Before(p.StoreSince)
 }
 
-// planPools decides about all pools of the runtime. room is how many Sandboxes may be created now, and roomSoon how many once those that are
+// planPools decides about all pools of the runtime. available is how many Sandboxes may be created now, and availableSoon how many once those that are
 // being deleted have gone.
-func (p Capacity) planPools(free *stock, room, roomSoon int) []PoolPlan {
+func (p Capacity) planPools(free *freeList, available, availableSoon int) []PoolPlan {
 	pools := slices.Clone(p.Pools)
 	slices.SortFunc(pools, func(a, b Pool) int {
 		return cmp.Or(a.Object.CreationTimestamp.Compare(b.Object.CreationTimestamp.Time), cmp.Compare(a.Object.Name, b.Object.Name))
@@ -170,21 +170,21 @@ func (p Capacity) planPools(free *stock, room, roomSoon int) []PoolPlan {
 			return s.Spec.PoolName == pool.Object.Name || wasUsed(s) && pool.Wanted != nil && upToDate(s, pool.Wanted)
 		})
 	}
-	limits := p.poolLimits(pools, held, roomSoon)
+	limits := p.poolLimits(pools, held, availableSoon)
 	plans := make([]PoolPlan, 0, len(pools))
 	for i, pool := range pools {
-		plan := p.planPool(pool, held[i], room, limits[i])
+		plan := p.planPool(pool, held[i], available, limits[i])
 		if pool.Reason == v1alpha1.ReasonWaitingForStorage {
 			plan.recheckAfter(firstPoolPause) // no event tells when a quota allows the volume
 		}
-		room -= plan.Create
+		available -= plan.Create
 		plans = append(plans, plan)
 	}
 	return plans
 }
 
-// poolStock is the free Sandboxes of a pool, the most useful first.
-type poolStock struct {
+// poolContents is the free Sandboxes of a pool, the most useful first.
+type poolContents struct {
 	ready, starting []*v1alpha1.Sandbox // with the spec that the pool wants
 	failed          []*v1alpha1.Sandbox // with that spec too
 	outdated        []*v1alpha1.Sandbox // Ready, but with another spec, because the class, a Connection, the ToolRegistry or the tools image has changed
@@ -192,9 +192,9 @@ type poolStock struct {
 }
 
 // planPool gives a pool as many Sandboxes as it wants, up to limit.
-func (p Capacity) planPool(pool Pool, free []*v1alpha1.Sandbox, room, limit int) PoolPlan {
+func (p Capacity) planPool(pool Pool, free []*v1alpha1.Sandbox, available, limit int) PoolPlan {
 	plan := PoolPlan{Pool: pool, Target: pool.target(), Status: *pool.Object.Status.DeepCopy()}
-	has := p.sortStock(pool, free)
+	has := p.sortContents(pool, free)
 	failures := &plan.Status.Failures
 	if len(has.ready)+len(has.unwanted) > 0 {
 		*failures = 0 // the cause is gone, or may be
@@ -221,12 +221,12 @@ func (p Capacity) planPool(pool Pool, free []*v1alpha1.Sandbox, room, limit int)
 		plan.pauses = create > lasting
 		create = min(create, lasting)
 	}
-	if wait := pool.refillsAfter(p.Now); create > 0 && room > 0 && wait > 0 {
+	if wait := pool.refillsAfter(p.Now); create > 0 && available > 0 && wait > 0 {
 		create, plan.pauses = 0, true
 		plan.recheckAfter(wait)
 	}
-	plan.Create = min(create, max(room, 0))
-	// An outdated Sandbox stays until its successor is Ready, so that a change of the class can be taken back, but not if it takes the successor's place.
+	plan.Create = min(create, max(available, 0))
+	// An outdated Sandbox stays until its successor is Ready, so that a change of the class can be taken back, but not if it takes the successor's capacity.
 	spare := min(max(size-len(has.ready)-(create-plan.Create), 0), len(has.outdated))
 	plan.Delete = append(plan.Delete, has.outdated[spare:]...)
 	for _, s := range has.starting {
@@ -238,8 +238,8 @@ func (p Capacity) planPool(pool Pool, free []*v1alpha1.Sandbox, room, limit int)
 	return plan
 }
 
-func (p Capacity) sortStock(pool Pool, free []*v1alpha1.Sandbox) poolStock {
-	var out poolStock
+func (p Capacity) sortContents(pool Pool, free []*v1alpha1.Sandbox) poolContents {
+	var out poolContents
 	for _, s := range free {
 		into := &out.starting
 		switch of := usefulnessOf(s, p.Now); {
@@ -258,7 +258,7 @@ func (p Capacity) sortStock(pool Pool, free []*v1alpha1.Sandbox) poolStock {
 	return out
 }
 
-// target is how many Sandboxes should stand free.
+// target is how many Sandboxes should be free.
 func (p Pool) target() int {
 	spec := &p.Object.Spec
 	least := int(ptr.Deref(spec.Replicas, 0))
@@ -325,8 +325,8 @@ func (plan *PoolPlan) recheckAfter(left time.Duration) {
 	plan.Recheck = lifecycle.Sooner(plan.Recheck, left)
 }
 
-// report sets the plan's status to what stands once the plan is carried out.
-func (plan *PoolPlan) report(p Capacity, has poolStock, free int, full bool) {
+// report sets the plan's status to what exists once the plan is carried out.
+func (plan *PoolPlan) report(p Capacity, has poolContents, free int, full bool) {
 	status, ready, condition := &plan.Status, len(has.ready), &plan.Ready
 	status.Replicas = int32(free - len(plan.Delete) + plan.Create)
 	status.ReadyReplicas = int32(min(ready, plan.Target))

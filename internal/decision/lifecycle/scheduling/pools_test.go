@@ -228,7 +228,7 @@ func TestPools_AnotherToolsImage_FreeSandboxesAreStillBound_AndReplaced(t *testi
 	assert.Equal(t, "tools:2", placed[1].Create.ToolsImage)
 }
 
-func TestPlaces_ABindThatCameLate_TheClaimKeepsTheSandboxThatItNames(t *testing.T) {
+func TestCapacity_ABindThatCameLate_TheClaimKeepsTheSandboxThatItNames(t *testing.T) {
 	claim, own, late := fixture.Holder("x"), fixture.SandboxFor("x"), fixture.SandboxFor("x")
 	own.Name, late.Name = claim.Status.SandboxName, "late"
 	for _, sandboxes := range [][]*v1alpha1.Sandbox{{own, late}, {late, own}} {
@@ -239,7 +239,7 @@ func TestPlaces_ABindThatCameLate_TheClaimKeepsTheSandboxThatItNames(t *testing.
 }
 
 // TestPlaces_FreeSandboxes has a runtime with two places, which free Sandboxes hold.
-func TestPlaces_FreeSandboxes(t *testing.T) {
+func TestCapacity_FreeSandboxes(t *testing.T) {
 	browser := instances("browser/default", 1)
 	for name, tt := range map[string]struct {
 		claims    fixture.ClaimList
@@ -290,7 +290,7 @@ func TestPlaces_FreeSandboxes(t *testing.T) {
 
 // TestPools_AnyWorld carries out the decisions again and again. Within the places that there are, the pools get full, and stay so.
 func TestPools_AnyWorld(t *testing.T) {
-	forAnyPlaces(t, func(t *testing.T, r *rand.Rand, p Capacity) {
+	forAnyCapacity(t, func(t *testing.T, r *rand.Rand, p Capacity) {
 		p.Now, p.Pools = fixture.Now, []Pool{poolOf(r.Int32N(4))}
 		for i := range r.IntN(5) {
 			s := free(fmt.Sprint("free-", i))

@@ -16,16 +16,16 @@ func TestDecide_FullRoot_NeedsTheNamespacesPermission(t *testing.T) {
 	claim := fixture.Acquired()
 	class := fixture.PermissiveClass()
 	class.FullRoot = true
-	places := Capacity{Runtime: fixture.Unlimited(), Claims: fixture.ClaimList{claim}, Classes: Classes{claim.Spec.ClassRef: class}}
-	assert.NotNil(t, places.Decide().Placements[0].Create)
+	capacity := Capacity{Runtime: fixture.Unlimited(), Claims: fixture.ClaimList{claim}, Classes: Classes{claim.Spec.ClassRef: class}}
+	assert.NotNil(t, capacity.Decide().Placements[0].Create)
 
-	places.FullRootRefusal = "no label"
-	placed := places.Decide().Placements[0]
+	capacity.FullRootRefusal = "no label"
+	placed := capacity.Decide().Placements[0]
 	assert.Nil(t, placed.Create)
 	assert.Equal(t, lifecycle.Failed(v1alpha1.ReasonFullRootNotAllowed, "no label"), placed.Verdict)
 
 	class.FullRoot = false
-	assert.NotNil(t, places.Decide().Placements[0].Create, "other classes need no permission")
+	assert.NotNil(t, capacity.Decide().Placements[0].Create, "other classes need no permission")
 }
 
 func TestResolve_APoolsSandboxFits_OnlyIfTheResultIsTheSame(t *testing.T) {
@@ -57,8 +57,8 @@ func TestResolve_RequireNoEgress_RefusesAClassWithEgress(t *testing.T) {
 
 	class := fixture.PlainClass.DeepCopy()
 	class.Egress = &v1alpha1.Egress{DNS: true}
-	places := Capacity{Runtime: fixture.Unlimited(), Claims: fixture.ClaimList{claim}, Classes: Classes{claim.Spec.ClassRef: class}}
-	placed := places.Decide().Placements[0]
+	capacity := Capacity{Runtime: fixture.Unlimited(), Claims: fixture.ClaimList{claim}, Classes: Classes{claim.Spec.ClassRef: class}}
+	placed := capacity.Decide().Placements[0]
 	assert.Nil(t, placed.Create)
 	assert.Equal(t, v1alpha1.PhaseFailed, placed.Verdict.Phase)
 	assert.EqualValues(t, v1alpha1.StatusReasonEgressNotExcluded, placed.Verdict.Reason)

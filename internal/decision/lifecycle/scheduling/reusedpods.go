@@ -26,7 +26,7 @@ func wasUsed(s *v1alpha1.Sandbox) bool { return s.Spec.Reuses > 0 }
 
 // unblock serves the claims whose pods lack capacity, the oldest first. Otherwise newer claims would keep taking the
 // pods that hold it. Such a claim moves to a reused Sandbox that fits, or else one is deleted for it.
-func (p Capacity) unblock(bound map[types.UID]*v1alpha1.Sandbox, free *stock, out *Decision) {
+func (p Capacity) unblock(bound map[types.UID]*v1alpha1.Sandbox, free *freeList, out *Decision) {
 	if !slices.ContainsFunc(free.free, wasUsed) {
 		return
 	}
@@ -54,7 +54,7 @@ func (p Capacity) unblock(bound map[types.UID]*v1alpha1.Sandbox, free *stock, ou
 }
 
 // move gives a claim a free Sandbox in place of its own, which has no running pod. The next decision deletes that.
-func move(claim *v1alpha1.SandboxClaim, own *v1alpha1.Sandbox, free *stock) (_ Placement, moved bool) {
+func move(claim *v1alpha1.SandboxClaim, own *v1alpha1.Sandbox, free *freeList) (_ Placement, moved bool) {
 	want := own.Spec
 	want.OperatingMode = ""
 	i := slices.IndexFunc(free.free, func(s *v1alpha1.Sandbox) bool {
@@ -100,8 +100,8 @@ func (p Capacity) boundReusable() (out []Settled) {
 }
 
 // aboutToBeFree returns the reusable Sandboxes whose claims have just ended.
-func (p Capacity) aboutToBeFree() *stock {
-	soon := &stock{now: p.Now}
+func (p Capacity) aboutToBeFree() *freeList {
+	soon := &freeList{now: p.Now}
 	for _, one := range p.boundReusable() {
 		if one.Claim == nil && one.Sandbox.Status.Phase == v1alpha1.SandboxReady {
 			soon.free = append(soon.free, one.Sandbox)
@@ -112,7 +112,7 @@ func (p Capacity) aboutToBeFree() *stock {
 
 // awaitsHandover reports whether a claim should wait for one of those instead of getting a new pod. A caller that ends
 // one task and starts the next is faster than the controllers.
-func (p Capacity) awaitsHandover(placement Placement, soon *stock) bool {
+func (p Capacity) awaitsHandover(placement Placement, soon *freeList) bool {
 	isNew := p.Now.Sub(lifecycle.AskedAt(placement.Claim)) < handoverWait
 	return placement.Create != nil && isNew && soon.take(placement.Create) != nil
 }

@@ -23,7 +23,7 @@ func offering(roles ...string) *v1alpha1.SandboxClassSpec {
 	return class
 }
 
-func TestPlaces_TheDirectoryOfANewSandbox(t *testing.T) {
+func TestCapacity_TheDirectoryOfANewSandbox(t *testing.T) {
 	type workspace = v1alpha1.SandboxWorkspace
 	tests := map[string]struct {
 		claim *v1alpha1.SandboxClaim
@@ -51,22 +51,22 @@ func TestPlaces_TheDirectoryOfANewSandbox(t *testing.T) {
 	}
 }
 
-func TestPlaces_NamesTheVolumeToCreate_OnlyIfAClaimOrPoolWaitsForIt(t *testing.T) {
+func TestCapacity_NamesTheVolumeToCreate_OnlyIfAClaimOrPoolWaitsForIt(t *testing.T) {
 	missing := workspacerules.AwaitedStorage("it is being created")
 	missing.CreateFor = &omniav1alpha1.Workspace{}
 	pool := poolOf(1)
 	pool.Class = offering()
 	for name, tt := range map[string]struct {
-		places Capacity
-		want   *omniav1alpha1.Workspace
+		capacity Capacity
+		want     *omniav1alpha1.Workspace
 	}{
 		"a claim needs it":         {Capacity{Claims: fixture.ClaimList{fixture.Waiter("a", 0)}, Classes: Classes{{}: offering()}}, missing.CreateFor},
 		"a pool needs it":          {Capacity{Pools: []Pool{pool}}, missing.CreateFor},
 		"a claim has no workspace": {Capacity{Claims: fixture.ClaimList{fixture.Waiter("a", 0)}, Classes: anyClass}, nil},
 		"a claim is refused":       {Capacity{Claims: fixture.ClaimList{fixture.Waiter("a", 0, fixture.Editing("p"))}, Classes: Classes{{}: offering()}}, nil},
 	} {
-		tt.places.Runtime, tt.places.Storage = fixture.Unlimited(), missing
-		assert.Equal(t, tt.want, tt.places.Decide().CreateVolume, name)
+		tt.capacity.Runtime, tt.capacity.Storage = fixture.Unlimited(), missing
+		assert.Equal(t, tt.want, tt.capacity.Decide().CreateVolume, name)
 	}
 }
 
@@ -83,9 +83,9 @@ func TestFits_WithAWorkspace(t *testing.T) {
 	assert.False(t, Fits(s, want))
 }
 
-func TestPlaces_EndedSandboxes_HoldNoPlaceUnlessTooManyStay(t *testing.T) {
+func TestCapacity_EndedSandboxes_HoldNoPlaceUnlessTooManyStay(t *testing.T) {
 	for count, want := range map[int]string{maxUnremoved: "a: created", maxUnremoved + 1: "a: maxConcurrent"} {
-		p := placesOf(ceilings(1, 1), fixture.Waiter("a", 0))
+		p := capacityOf(ceilings(1, 1), fixture.Waiter("a", 0))
 		p.Sandboxes = slices.Repeat([]*v1alpha1.Sandbox{fixture.Unremoved(fixture.SandboxFor("x"))}, count)
 		assert.Equal(t, want, outcome(p.Decide().Placements))
 	}

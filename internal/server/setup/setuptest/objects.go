@@ -173,10 +173,10 @@ func (w *World) Settle(by reconcile.Reconciler, name string) reconcile.Result {
 }
 
 // Told returns the Events since the last call, as type, reason and note.
-func (w *World) Told() []string {
+func (w *World) Recorded() []string {
 	var out []string
-	for len(w.told.Events) > 0 {
-		out = append(out, <-w.told.Events)
+	for len(w.recorded.Events) > 0 {
+		out = append(out, <-w.recorded.Events)
 	}
 	return out
 }

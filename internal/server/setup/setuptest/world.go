@@ -58,7 +58,7 @@ type World struct {
 	Lags map[string]client.Object
 
 	host, own client.WithWatch // the test's own clients
-	told      *events.FakeRecorder
+	recorded  *events.FakeRecorder
 	indexes   map[string]client.IndexerFunc // by kind and field
 	deletedAt sync.Map                      // by UID, because the fake client dates a deletion by the machine's clock
 
@@ -82,10 +82,10 @@ func New(t *testing.T, objects ...client.Object) *World {
 			WithIndex(&corev1.Event{}, "involvedObject.uid", func(e client.Object) []string { return []string{string(e.(*corev1.Event).InvolvedObject.UID)} }).
 			WithIndex(&corev1.Event{}, "reason", func(e client.Object) []string { return []string{e.(*corev1.Event).Reason} }).
 			WithIndex(&corev1.Event{}, "involvedObject.name", func(e client.Object) []string { return []string{e.(*corev1.Event).InvolvedObject.Name} }).Build(),
-		own:  newStore(ownScheme).WithIndex(&v1alpha1.SandboxClaim{}, "spec.agentRuntimeRef.name", runtimeOfClaim).Build(),
-		told: events.NewFakeRecorder(100), indexes: map[string]client.IndexerFunc{},
+		own:      newStore(ownScheme).WithIndex(&v1alpha1.SandboxClaim{}, "spec.agentRuntimeRef.name", runtimeOfClaim).Build(),
+		recorded: events.NewFakeRecorder(100), indexes: map[string]client.IndexerFunc{},
 	}
-	w.Clusters = setup.Clusters{Host: w.cluster(w.host), Own: w.cluster(w.own), Events: setup.Events{Recorder: w.told}, Clock: w.Now,
+	w.Clusters = setup.Clusters{Host: w.cluster(w.host), Own: w.cluster(w.own), Events: setup.Events{Recorder: w.recorded}, Clock: w.Now,
 		Confirm: func(context.Context) error { return nil }, ServerNamespace: "sandbox-system",
 		Network: setup.Network{ServiceName: ServerService().Name}, Keys: func() keys.Ring { return keys.Ring{{}} }}
 	w.Create(Runtime(), Class(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: Namespace}})

@@ -39,7 +39,7 @@ func newState(own versioned.Interface, changed func(namespace, sandbox string)) 
 			options.FieldSelector = "status.phase!=Pending,status.phase!=Running,status.phase!=Completed,status.phase!=Failed"
 		}),
 	}
-	tell := func(object any) {
+	notify := func(object any) {
 		if session, ok := object.(*v1alpha1.AgentSession); ok {
 			if session.Status.SandboxName != "" {
 				changed(session.Namespace, session.Status.SandboxName)
@@ -49,7 +49,7 @@ func newState(own versioned.Interface, changed func(namespace, sandbox string)) 
 		}
 	}
 	for _, informer := range []cache.SharedIndexInformer{s.sandboxes, s.connections, s.sessions} {
-		_, err := informer.AddEventHandler(cache.ResourceEventHandlerFuncs{AddFunc: tell, DeleteFunc: tell, UpdateFunc: func(_, object any) { tell(object) }})
+		_, err := informer.AddEventHandler(cache.ResourceEventHandlerFuncs{AddFunc: notify, DeleteFunc: notify, UpdateFunc: func(_, object any) { notify(object) }})
 		utilruntime.Must(errors.Join(err, informer.SetTransform(cachetrim.Trim))) // they fail only after the start
 	}
 	return s

@@ -31,18 +31,18 @@ const (
 )
 
 func (p *pass) event(kind, reason, note string) {
-	p.Events.Tell(setup.Event{Regarding: setup.Ref(p.session), Type: kind, Reason: reason, Action: setup.ActionReconcile, Note: note})
+	p.Events.Record(setup.Event{Regarding: setup.Ref(p.session), Type: kind, Reason: reason, Action: setup.ActionReconcile, Note: note})
 }
 
 // tell records Events about a status that was just written.
-func (p *pass) tell(revocation agentsession.Revocation) {
+func (p *pass) recordEvents(revocation agentsession.Revocation) {
 	was, is := &p.before.Status, &p.session.Status
 	if was.ObservedGeneration == 0 { // its create has told nothing
 		was = &v1alpha1.AgentSessionStatus{}
 	}
 	if was.Run == nil && is.Run != nil && is.Phase != v1alpha1.SessionFailed {
 		p.event(corev1.EventTypeNormal, v1alpha1.ReasonAccepted, fmt.Sprintf("Agent %s may run in TrustTier %s for %s", p.session.AgentName(), is.Run.TrustTier, is.Run.TTL.Duration))
-		p.tellViolations()
+		p.recordViolations()
 	}
 	if token := is.Token; token != nil && !equality.Semantic.DeepEqual(was.Token, token) {
 		reason := reasonTokenRefreshed
@@ -57,8 +57,8 @@ func (p *pass) tell(revocation agentsession.Revocation) {
 	if revocation.Exists() && is.Outcome == nil && newlyRevoked(was.Conditions, is.Conditions, revocation) {
 		p.event(corev1.EventTypeWarning, v1alpha1.ReasonRevoked, revocation.String())
 	}
-	p.tellReady(p.before, p.session)
-	p.tellPhase(was, is)
+	p.recordReady(p.before, p.session)
+	p.recordPhase(was, is)
 }
 
 // newlyRevoked reports whether the conditions show this revocation for the first time.
@@ -77,27 +77,27 @@ func newlyRevoked(was, is []metav1.Condition, by agentsession.Revocation) bool {
 	return caused
 }
 
-// tellReady records an Event and the time that it took, if the agent has begun to run.
-func (r *Reconciler) tellReady(before, after *v1alpha1.AgentSession) {
+// recordReady records an Event and the time that it took, if the agent has begun to run.
+func (r *Reconciler) recordReady(before, after *v1alpha1.AgentSession) {
 	if is := &after.Status; before.Status.ReadyAt == nil && is.ReadyAt != nil {
 		readySeconds.WithLabelValues(is.Run.TrustTier, string(is.Run.Mode)).Observe(is.ReadyIn.Seconds())
-		r.Events.Tell(setup.Event{Regarding: setup.Ref(after), Type: corev1.EventTypeNormal, Reason: v1alpha1.ReasonRunning, Action: setup.ActionReconcile,
+		r.Events.Record(setup.Event{Regarding: setup.Ref(after), Type: corev1.EventTypeNormal, Reason: v1alpha1.ReasonRunning, Action: setup.ActionReconcile,
 			Note: fmt.Sprintf("the agent started %s after the session was admitted", is.ReadyIn.Round(time.Millisecond))})
 	}
 }
 
-// tellBootstraps passes all events. It tells of the sessions that the pod endpoint has made Running, for which this controller writes nothing.
-func (r *Reconciler) tellBootstraps() predicate.TypedPredicate[*v1alpha1.AgentSession] {
+// recordBootstraps passes all events. It records an Event for the sessions that the pod endpoint has made Running, for which this controller writes nothing.
+func (r *Reconciler) recordBootstraps() predicate.TypedPredicate[*v1alpha1.AgentSession] {
 	return predicate.TypedFuncs[*v1alpha1.AgentSession]{UpdateFunc: func(e event.TypedUpdateEvent[*v1alpha1.AgentSession]) bool {
 		if !equality.Semantic.DeepEqual(e.ObjectOld.Status.Bootstrap, e.ObjectNew.Status.Bootstrap) {
-			r.tellReady(e.ObjectOld, e.ObjectNew)
+			r.recordReady(e.ObjectOld, e.ObjectNew)
 		}
 		return true
 	}}
 }
 
-// tellViolations records each violation that Audit mode lets pass. They differ in a field path, because the recorder would merge them otherwise.
-func (p *pass) tellViolations() {
+// recordViolations records each violation that Audit mode lets pass. They differ in a field path, because the recorder would merge them otherwise.
+func (p *pass) recordViolations() {
 	found := apimeta.FindStatusCondition(p.session.Status.Conditions, v1alpha1.ConditionSovereigntyViolation)
 	if found == nil {
 		return
@@ -105,11 +105,11 @@ func (p *pass) tellViolations() {
 	for i, violation := range strings.Split(found.Message, agentsession.ViolationSeparator) {
 		policy := setup.Ref(&v1alpha1.SovereigntyPolicy{ObjectMeta: metav1.ObjectMeta{Name: v1alpha1.SovereigntyPolicyName}})
 		policy.FieldPath = fmt.Sprintf("violations[%d]", i)
-		p.Events.Tell(setup.Event{Regarding: setup.Ref(p.session), Related: policy, Type: corev1.EventTypeWarning, Reason: found.Reason, Action: setup.ActionReconcile, Note: violation})
+		p.Events.Record(setup.Event{Regarding: setup.Ref(p.session), Related: policy, Type: corev1.EventTypeWarning, Reason: found.Reason, Action: setup.ActionReconcile, Note: violation})
 	}
 }
 
-func (p *pass) tellPhase(was, is *v1alpha1.AgentSessionStatus) {
+func (p *pass) recordPhase(was, is *v1alpha1.AgentSessionStatus) {
 	switch ready := v1alpha1.ReadyCondition(is.Conditions); {
 	case ready.Reason == v1alpha1.ReasonQuotaExceeded && ready.Reason != v1alpha1.ReadyCondition(was.Conditions).Reason:
 		p.event(corev1.EventTypeWarning, ready.Reason, ready.Message)

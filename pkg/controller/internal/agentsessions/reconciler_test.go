@@ -81,7 +81,7 @@ func TestAdmit_ManySessions_TakeSeveralReconciles_TheOldestFirst(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, setup.CachePoll, result.RequeueAfter)
 	assert.True(t, agentsession.Waits(w.session("s0")))
-	assert.Len(t, w.Told(), admitBatch)
+	assert.Len(t, w.Recorded(), admitBatch)
 	assert.False(t, agentsession.Waits(w.session("s1")))
 	w.Settle(reconcile.Func(w.r.admit), "coder")
 	assert.False(t, agentsession.Waits(w.session("s0")))

@@ -45,7 +45,7 @@ func Add(ctx context.Context, to setup.Clusters) error {
 		WatchesRawSource(setup.Watch[client.Object](own, &v1alpha1.TrustTier{}, r.queues, nil)).
 		WatchesRawSource(setup.Watch[client.Object](own, &v1alpha1.AgentRevocation{}, r.queues, nil))
 	sessions := builder.ControllerManagedBy(to.Manager).Named("agentsession").WithOptions(to.Options(workers)).
-		WatchesRawSource(setup.Watch(own, &v1alpha1.AgentSession{}, setup.Itself, endedLast, r.tellBootstraps(), changed(concerns))).
+		WatchesRawSource(setup.Watch(own, &v1alpha1.AgentSession{}, setup.Itself, endedLast, r.recordBootstraps(), changed(concerns))).
 		WatchesRawSource(setup.Watch(own, &v1alpha1.Sandbox{}, r.ofSandbox, nil)).
 		WatchesRawSource(setup.Watch(own, &v1alpha1.AgentRevocation{}, r.revokedBy, func(*v1alpha1.AgentRevocation, bool) int { return setup.HighPriority })).
 		WatchesRawSource(source.Func(r.watchKeys))

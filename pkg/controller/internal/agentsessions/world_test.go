@@ -180,7 +180,7 @@ func (w *world) files() map[string]string {
 // events has the reasons of the Events since the last call, with ! before a warning.
 func (w *world) events() string {
 	var out []string
-	for _, told := range w.Told() {
+	for _, told := range w.Recorded() {
 		out = append(out, strings.Fields(strings.NewReplacer("Normal ", "", "Warning ", "!").Replace(told))[0])
 	}
 	return strings.Join(out, " ")

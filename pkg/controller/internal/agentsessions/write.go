@@ -31,7 +31,7 @@ func (p *pass) write(ctx context.Context) error {
 	if err := p.written(s, p.Own.Status().Patch(ctx, s, patch)); err != nil {
 		return err
 	}
-	p.tell(revocation)
+	p.recordEvents(revocation)
 	observe(p.before, s)
 	p.before = s.DeepCopy()
 	return nil
@@ -75,7 +75,7 @@ func (r *Reconciler) written(object client.Object, err error) error {
 	case apierrors.IsConflict(err), apierrors.IsNotFound(err), apierrors.IsAlreadyExists(err):
 		return errAgain
 	}
-	// It may be written all the same. That matters where it gives away a place or a Sandbox, and to find it out holds up all sessions.
+	// It may be written all the same. That matters where it gives away capacity or a Sandbox, and to find it out holds up all sessions.
 	if s, isSession := object.(*v1alpha1.AgentSession); !setup.Refused(err) && (!isSession || s.Status.SandboxName == "" && !s.Ended()) {
 		r.cacheSync.Reset()
 	}

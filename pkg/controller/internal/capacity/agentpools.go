@@ -22,7 +22,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/lookup"
 )
 
-// addAgentPools adds the controller of the pools of Agents. They compete with nothing, because their Sandboxes take no place. controller/agentsession binds
+// addAgentPools adds the controller of the pools of Agents. They compete with nothing, because their Sandboxes take no capacity. controller/agentsession binds
 // them.
 func (r *Reconciler) addAgentPools() error {
 	own, ofAgent := r.Own.Cache, func(_ context.Context, object client.Object) []reconcile.Request {
@@ -31,7 +31,7 @@ func (r *Reconciler) addAgentPools() error {
 	ofSandbox := func(ctx context.Context, s *v1alpha1.Sandbox) []reconcile.Request { return ofAgent(ctx, s) }
 	controller := builder.ControllerManagedBy(r.Manager).Named("agent-pools").WithOptions(r.Options(workers)).
 		WatchesRawSource(setup.Watch[client.Object](own, &v1alpha1.SandboxPool{}, ofAgent, nil, predicate.GenerationChangedPredicate{})).
-		WatchesRawSource(setup.Watch(own, &v1alpha1.Sandbox{}, ofSandbox, nil, affectsPlaces(), predicate.Not(setup.Taken()))).
+		WatchesRawSource(setup.Watch(own, &v1alpha1.Sandbox{}, ofSandbox, nil, affectsCapacity(), predicate.Not(setup.Taken()))).
 		WatchesRawSource(setup.WatchBatched(own, &v1alpha1.Sandbox{}, ofSandbox, setup.TakenDelay, setup.Taken())).
 		WatchesRawSource(setup.WatchBatched[client.Object](own, &v1alpha1.AgentSession{}, ofAgent, setup.TakenDelay, specChanged[client.Object]())).
 		WatchesRawSource(setup.Watch[client.Object](own, &v1alpha1.Agent{}, setup.Itself, nil, specChanged[client.Object]()))
@@ -77,10 +77,10 @@ func (r *Reconciler) decideForAgent(ctx context.Context, agent types.NamespacedN
 	if err != nil {
 		return nil, err
 	}
-	p := &pass{Decision: r.agentPlaces(agent.Namespace, facts).DecidePools(), requeueAfter: facts.firstLeaves}
+	p := &pass{Decision: r.agentCapacity(agent.Namespace, facts).DecidePools(), requeueAfter: facts.firstLeaves}
 	if p.CreateVolume != nil {
 		facts.storage = lookup.CreateVolume(ctx, r.Clusters, p.CreateVolume)
-		p.Decision = r.agentPlaces(agent.Namespace, facts).DecidePools()
+		p.Decision = r.agentCapacity(agent.Namespace, facts).DecidePools()
 	}
 	if slices.ContainsFunc(p.Pools, func(plan scheduling.PoolPlan) bool { return plan.Reason == v1alpha1.ReasonNoWorkspaceStorage }) {
 		p.requeueAfter = setup.Recheck
@@ -88,14 +88,14 @@ func (r *Reconciler) decideForAgent(ctx context.Context, agent types.NamespacedN
 	return p, nil
 }
 
-func (r *Reconciler) agentPlaces(namespace string, facts *agentFacts) scheduling.Capacity {
-	places := scheduling.Capacity{Sandboxes: facts.sandboxes, Storage: facts.storage, Now: r.Clock.Now(), StoreSince: r.StoreSince}
+func (r *Reconciler) agentCapacity(namespace string, facts *agentFacts) scheduling.Capacity {
+	capacity := scheduling.Capacity{Sandboxes: facts.sandboxes, Storage: facts.storage, Now: r.Clock.Now(), StoreSince: r.StoreSince}
 	for _, object := range facts.pools {
 		pool := r.Setting(namespace, facts.storage).PoolOf(object, facts.governance, facts.revocations)
 		pool.Arrivals = facts.arrivals
-		places.Pools = append(places.Pools, pool)
+		capacity.Pools = append(capacity.Pools, pool)
 	}
-	return places
+	return capacity
 }
 
 func (r *Reconciler) gatherForAgent(ctx context.Context, agent types.NamespacedName) (_ *agentFacts, err error) {

@@ -25,7 +25,7 @@ type arrival struct {
 
 // count adds the runtime's claims, and returns how many arrived by sandbox. It also returns after how long the first of them no longer counts; zero if
 // there are none.
-func (a *arrivals) count(runtime types.NamespacedName, places *scheduling.Capacity,
+func (a *arrivals) count(runtime types.NamespacedName, capacity *scheduling.Capacity,
 	now time.Time) (map[string]int, time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -42,10 +42,10 @@ func (a *arrivals) count(runtime types.NamespacedName, places *scheduling.Capaci
 			recent[claim.UID] = arrival{lifecycle.SandboxOf(claim.Spec.Handle), claim.Status.QueuedAt.Time}
 		}
 	}
-	for _, claim := range places.Claims {
+	for _, claim := range capacity.Claims {
 		add(claim)
 	}
-	for _, pair := range places.Settled {
+	for _, pair := range capacity.Settled {
 		add(pair.Claim)
 	}
 	counts, next := map[string]int{}, time.Duration(0)

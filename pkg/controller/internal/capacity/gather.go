@@ -23,47 +23,47 @@ import (
 )
 
 // gather reads all that the decision about a runtime needs, and writes nothing. It also returns the delay of the requeue that its pools need.
-func (r *Reconciler) gather(ctx context.Context, key types.NamespacedName) (places *scheduling.Capacity, requeueAfter time.Duration, err error) {
-	places = &scheduling.Capacity{
+func (r *Reconciler) gather(ctx context.Context, key types.NamespacedName) (capacity *scheduling.Capacity, requeueAfter time.Duration, err error) {
+	capacity = &scheduling.Capacity{
 		Classes: scheduling.Classes{}, Now: r.Clock.Now(), StoreSince: r.StoreSince,
 		ToolsImage: r.ToolsImage, Limits: r.Workspaces.Limits, Seal: r.Keys().Newest(),
 	}
-	if places.Runtime, err = r.runtime(ctx, key); err != nil {
+	if capacity.Runtime, err = r.runtime(ctx, key); err != nil {
 		return nil, 0, err
 	}
-	if err := r.pairs.read(ctx, r.Own, key, places); err != nil {
+	if err := r.pairs.read(ctx, r.Own, key, capacity); err != nil {
 		return nil, 0, err
 	}
-	if places.Pools, requeueAfter, err = r.pools(ctx, key, places); err != nil {
+	if capacity.Pools, requeueAfter, err = r.pools(ctx, key, capacity); err != nil {
 		return nil, 0, err
 	}
-	if places.Sandboxes, err = r.withJustBound(ctx, places.Claims, places.Sandboxes); err != nil {
+	if capacity.Sandboxes, err = r.withJustBound(ctx, capacity.Claims, capacity.Sandboxes); err != nil {
 		return nil, 0, err
 	}
-	places.NodeImages = r.imagesOn(ctx, places.NodesToCompare())
-	return places, requeueAfter, r.gatherForNewSandboxes(ctx, key.Namespace, places)
+	capacity.NodeImages = r.imagesOn(ctx, capacity.NodesToCompare())
+	return capacity, requeueAfter, r.gatherForNewSandboxes(ctx, key.Namespace, capacity)
 }
 
 // gatherForNewSandboxes adds the facts that only pools and unbound claims need. A runtime without either costs no further read.
-func (r *Reconciler) gatherForNewSandboxes(ctx context.Context, namespace string, places *scheduling.Capacity) (err error) {
+func (r *Reconciler) gatherForNewSandboxes(ctx context.Context, namespace string, capacity *scheduling.Capacity) (err error) {
 	var bindings []v1alpha1.ConnectionBinding
-	for _, pool := range places.Pools {
+	for _, pool := range capacity.Pools {
 		bindings = append(bindings, pool.Request.Connections...)
 	}
-	unbound := places.Unbound()
+	unbound := capacity.Unbound()
 	for _, claim := range unbound {
 		bindings = append(bindings, claim.Spec.Connections...)
-		if err := r.readClass(ctx, namespace, claim.Spec.ClassRef, places.Classes); err != nil {
+		if err := r.readClass(ctx, namespace, claim.Spec.ClassRef, capacity.Classes); err != nil {
 			return err
 		}
 	}
 	needsProjects := func(claim *v1alpha1.SandboxClaim) bool { return sandboxspec.RequestOf(claim).NeedsProjects() }
 	if slices.ContainsFunc(unbound, needsProjects) {
-		if places.Projects, err = r.Projects(ctx, namespace); err != nil {
+		if capacity.Projects, err = r.Projects(ctx, namespace); err != nil {
 			return err
 		}
 	}
-	if places.Connections, places.Sessions, err = r.readBound(ctx, namespace, bindings); err != nil {
+	if capacity.Connections, capacity.Sessions, err = r.readBound(ctx, namespace, bindings); err != nil {
 		return err
 	}
 	if slices.ContainsFunc(unbound, lifecycle.MayBeNested) {
@@ -71,30 +71,30 @@ func (r *Reconciler) gatherForNewSandboxes(ctx context.Context, namespace string
 		if err := r.Own.List(ctx, &all, client.InNamespace(namespace), client.UnsafeDisableDeepCopy); err != nil {
 			return fmt.Errorf("listing the claims of namespace %s: %w", namespace, err)
 		}
-		places.OfNamespace = all.Items
+		capacity.OfNamespace = all.Items
 	}
-	if places.Classes.AnyHasFullRoot() {
-		if places.FullRootRefusal, err = r.FullRootRefusal(ctx, namespace); err != nil {
+	if capacity.Classes.AnyHasFullRoot() {
+		if capacity.FullRootRefusal, err = r.FullRootRefusal(ctx, namespace); err != nil {
 			return err
 		}
 	}
-	if places.VolumeClaims, err = lookup.VolumeClaims(ctx, r.Clusters, r.Host, namespace, claimNames(places)); err != nil {
+	if capacity.VolumeClaims, err = lookup.VolumeClaims(ctx, r.Clusters, r.Host, namespace, claimNames(capacity)); err != nil {
 		return err
 	}
-	if places.Classes.AnyHasWorkspace() {
-		places.Storage, err = lookup.Volume(ctx, r.Clusters, namespace)
+	if capacity.Classes.AnyHasWorkspace() {
+		capacity.Storage, err = lookup.Volume(ctx, r.Clusters, namespace)
 	}
 	return err
 }
 
 // claimNames returns the PersistentVolumeClaims that a new Sandbox may get, or a free one has.
-func claimNames(places *scheduling.Capacity) (names []string) {
-	for _, class := range places.Classes {
+func claimNames(capacity *scheduling.Capacity) (names []string) {
+	for _, class := range capacity.Classes {
 		if class != nil {
 			names = append(names, datavolumes.ClaimNames(class)...)
 		}
 	}
-	for _, s := range places.Sandboxes {
+	for _, s := range capacity.Sandboxes {
 		if scheduling.IsFree(s) {
 			names = append(names, datavolumes.ClaimNames(&s.Spec.Class)...)
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
 
-// targets has how many Sandboxes of each pool should stand free, as it was last decided. The zero value is empty.
+// targets has how many Sandboxes of each pool should be free, as it was last decided. The zero value is empty.
 type targets struct {
 	mu     sync.Mutex
 	ofPool map[types.UID]int

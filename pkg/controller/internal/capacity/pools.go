@@ -24,9 +24,9 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
 
-// pools reads the runtime's pools, and what their sandboxes are. It adds their classes to places. It also returns after how long an arrival no longer
+// pools reads the runtime's pools, and what their sandboxes are. It adds their classes to capacity. It also returns after how long an arrival no longer
 // counts; zero if that changes no pool.
-func (r *Reconciler) pools(ctx context.Context, key types.NamespacedName, places *scheduling.Capacity) ([]scheduling.Pool, time.Duration, error) {
+func (r *Reconciler) pools(ctx context.Context, key types.NamespacedName, capacity *scheduling.Capacity) ([]scheduling.Pool, time.Duration, error) {
 	var pools v1alpha1.SandboxPoolList
 	if err := r.Own.List(ctx, &pools, client.InNamespace(key.Namespace), client.MatchingFields{setup.ByRuntime: key.Name}, client.UnsafeDisableDeepCopy); err != nil {
 		return nil, 0, fmt.Errorf("listing the pools of AgentRuntime %s: %w", key, err)
@@ -36,23 +36,23 @@ func (r *Reconciler) pools(ctx context.Context, key types.NamespacedName, places
 		r.arrivals.forget(key)
 		return nil, 0, nil
 	}
-	registry, err := setup.ToolRegistry(ctx, r.Host, places.Runtime)
+	registry, err := setup.ToolRegistry(ctx, r.Host, capacity.Runtime)
 	if err != nil {
 		return nil, 0, err
 	}
 	var counts map[string]int
 	var next time.Duration
 	if slices.ContainsFunc(items, followsDemand) {
-		counts, next = r.arrivals.count(key, places, r.Clock.Now())
+		counts, next = r.arrivals.count(key, capacity, r.Clock.Now())
 	}
 	out := make([]scheduling.Pool, len(items))
 	for i, pool := range items {
 		if ref, declared := scheduling.PoolClass(pool, registry); declared {
-			if err := r.readClass(ctx, key.Namespace, ref, places.Classes); err != nil {
+			if err := r.readClass(ctx, key.Namespace, ref, capacity.Classes); err != nil {
 				return nil, 0, err
 			}
 		}
-		out[i] = scheduling.PoolOf(pool, places.Runtime, registry, places.Classes)
+		out[i] = scheduling.PoolOf(pool, capacity.Runtime, registry, capacity.Classes)
 		out[i].Arrivals = counts[pool.Spec.Sandbox]
 	}
 	return out, next, nil
@@ -149,7 +149,7 @@ func (r *Reconciler) writePool(ctx context.Context, p *pass, plan *scheduling.Po
 		return fmt.Errorf("writing the status of SandboxPool %s/%s: %w", before.Namespace, before.Name, err)
 	}
 	if (needsPerson.Has(ready.Reason) || connections.IsRefusal(ready.Reason)) && ready.Reason != v1alpha1.ReadyCondition(before.Status.Conditions).Reason {
-		r.Events.Tell(setup.Event{Regarding: setup.Ref(before), Related: setup.RuntimeRef(p.runtime), Type: corev1.EventTypeWarning,
+		r.Events.Record(setup.Event{Regarding: setup.Ref(before), Related: setup.RuntimeRef(p.runtime), Type: corev1.EventTypeWarning,
 			Reason: ready.Reason, Action: setup.ActionReconcile, Note: ready.Message})
 	}
 	return nil

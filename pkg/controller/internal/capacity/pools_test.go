@@ -118,7 +118,7 @@ func TestPool_IsFilled_OnceTheFirstSandboxIsReady(t *testing.T) {
 	status := w.pool().Status
 	assert.Equal(t, [2]int32{3, 3}, [2]int32{status.Replicas, status.ReadyReplicas})
 	assert.Equal(t, v1alpha1.ReasonPoolFull, w.poolReason())
-	assert.Empty(t, w.Told(), "that a pool fills is normal")
+	assert.Empty(t, w.Recorded(), "that a pool fills is normal")
 }
 
 func TestPool_ALargeOne_IsFilledInBatches(t *testing.T) {
@@ -207,7 +207,7 @@ func TestPool_WhatIsMissing_IsNamedAndToldOnce_AndThenItFills(t *testing.T) {
 	setuptest.Update(w.World, "shell", &v1alpha1.SandboxPool{}, func(p *v1alpha1.SandboxPool) { p.Spec.Sandbox = "browser" })
 	w.Settle(w.r, setuptest.RuntimeName)
 	assert.Equal(t, v1alpha1.ReasonUnknownSandbox, w.poolReason())
-	assert.Equal(t, []string{"Warning UnknownSandbox ToolRegistry agents/tools does not declare sandbox browser: add it to its spec.sandboxes"}, w.Told())
+	assert.Equal(t, []string{"Warning UnknownSandbox ToolRegistry agents/tools does not declare sandbox browser: add it to its spec.sandboxes"}, w.Recorded())
 	assert.Empty(t, w.sandboxes())
 	setuptest.Update(w.World, "tools", &omniav1alpha1.ToolRegistry{}, func(r *omniav1alpha1.ToolRegistry) { r.Spec.Sandboxes[0].Name = "browser" })
 	w.full()
@@ -248,7 +248,7 @@ func TestAffectsPlaces_FreeSandboxes(t *testing.T) {
 		s.Spec.ClaimRef, s.Status.Phase = nil, v1alpha1.SandboxPending
 		return s
 	}
-	assert.True(t, affectsPlaces().Create(event.TypedCreateEvent[*v1alpha1.Sandbox]{Object: free(), IsInInitialList: true}), "its pool may be gone")
+	assert.True(t, affectsCapacity().Create(event.TypedCreateEvent[*v1alpha1.Sandbox]{Object: free(), IsInInitialList: true}), "its pool may be gone")
 	for name, tt := range map[string]struct {
 		change func(*v1alpha1.Sandbox)
 		passes bool
@@ -262,7 +262,7 @@ func TestAffectsPlaces_FreeSandboxes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			after := free()
 			tt.change(after)
-			assert.Equal(t, tt.passes, affectsPlaces().Update(event.TypedUpdateEvent[*v1alpha1.Sandbox]{ObjectOld: free(), ObjectNew: after}))
+			assert.Equal(t, tt.passes, affectsCapacity().Update(event.TypedUpdateEvent[*v1alpha1.Sandbox]{ObjectOld: free(), ObjectNew: after}))
 		})
 	}
 }

@@ -36,7 +36,7 @@ func Add(ctx context.Context, to setup.Clusters) error {
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.SandboxClaim{}, runtimeOfClaim, waitingFirst,
 			invalidating(&r.pairs, competes()), predicate.Not(boundFromStart()))).
 		WatchesRawSource(setup.Watch(to.Own.Cache, &v1alpha1.Sandbox{}, runtimeOfSandbox, nil,
-			invalidating(&r.pairs, affectsPlaces()), predicate.Not(setup.Taken()))).
+			invalidating(&r.pairs, affectsCapacity()), predicate.Not(setup.Taken()))).
 		WatchesRawSource(setup.WatchBatched(to.Own.Cache, &v1alpha1.SandboxClaim{}, runtimeOfClaim, setup.TakenDelay,
 			invalidating(&r.pairs, boundFromStart()))).
 		WatchesRawSource(setup.WatchBatched(to.Own.Cache, &v1alpha1.Sandbox{}, runtimeOfSandbox, setup.TakenDelay,
@@ -58,7 +58,7 @@ func Add(ctx context.Context, to setup.Clusters) error {
 	return to.Manager.Add(gauges.CountedBy(r.collect))
 }
 
-// runtimeOfClaim returns no request for an enrolment, which takes no place.
+// runtimeOfClaim returns no request for an enrolment, which takes no capacity.
 func runtimeOfClaim(_ context.Context, claim *v1alpha1.SandboxClaim) []reconcile.Request {
 	return setup.Named(claim.Namespace, claim.RuntimeName())
 }
@@ -75,22 +75,22 @@ func waitingFirst(claim *v1alpha1.SandboxClaim, listed bool) int {
 	return setup.NormalPriority
 }
 
-// competes passes a claim if it is new, has ended, sleeps or wakes, fails to be suspended, was replaced by another of its
+// competes passes a claim if it is new, has ended, is suspended or resumed, fails to be suspended, was replaced by another of its
 // name, or if somebody has removed the Sandbox's name from its status.
 func competes() predicate.TypedPredicate[*v1alpha1.SandboxClaim] {
 	live := func(c *v1alpha1.SandboxClaim) bool { return lifecycle.Live(c.Status.Phase, c.DeletionTimestamp != nil) }
 	return predicate.TypedFuncs[*v1alpha1.SandboxClaim]{
 		UpdateFunc: func(e event.TypedUpdateEvent[*v1alpha1.SandboxClaim]) bool {
 			return live(e.ObjectOld) != live(e.ObjectNew) || e.ObjectOld.UID != e.ObjectNew.UID || lifecycle.Admitted(e.ObjectOld) && !lifecycle.Admitted(e.ObjectNew) ||
-				lifecycle.Asleep(e.ObjectOld) != lifecycle.Asleep(e.ObjectNew) || lifecycle.Resuming(e.ObjectNew) ||
+				lifecycle.IsSuspended(e.ObjectOld) != lifecycle.IsSuspended(e.ObjectNew) || lifecycle.Resuming(e.ObjectNew) ||
 				lifecycle.Overdue(e.ObjectOld) != lifecycle.Overdue(e.ObjectNew)
 		},
 	}
 }
 
-// affectsPlaces passes a Sandbox whose pod has gone: its place is free, and its claim may need another Sandbox. It also passes a Sandbox of a pool
-// that changes what stands free, and those that a new leader finds free: their pool may have been deleted while nobody led.
-func affectsPlaces() predicate.TypedPredicate[*v1alpha1.Sandbox] {
+// affectsCapacity passes a Sandbox whose pod has gone: its capacity is free, and its claim may need another Sandbox. It also passes a Sandbox of a pool
+// that changes what is free, and those that a new leader finds free: their pool may have been deleted while nobody led.
+func affectsCapacity() predicate.TypedPredicate[*v1alpha1.Sandbox] {
 	return predicate.TypedFuncs[*v1alpha1.Sandbox]{
 		CreateFunc: func(e event.TypedCreateEvent[*v1alpha1.Sandbox]) bool {
 			return e.IsInInitialList && scheduling.IsFree(e.Object)

@@ -38,7 +38,7 @@ func TestPass_TheVolumeIsRefused_ClaimsWait_AndGetTheirDirectoriesLater(t *testi
 	_, after, err := w.pass()
 	require.NoError(t, err)
 	assert.Equal(t, setup.Recheck, after)
-	assert.Regexp(t, "Warning WaitingForStorage .*exceeded quota", w.Told()[0])
+	assert.Regexp(t, "Warning WaitingForStorage .*exceeded quota", w.Recorded()[0])
 	woken := setup.Named(setuptest.Namespace, setuptest.RuntimeName)
 	assert.Equal(t, woken, w.r.onVolume(t.Context(), setuptest.Volume()))
 	assert.Equal(t, woken, w.r.ofWorkspace(t.Context(), setuptest.Workspace()))
@@ -91,7 +91,7 @@ func TestPass_ASandboxHasEnded_TheNextGetsItsPlaceAndAnotherDirectory(t *testing
 		earlier = append(earlier, w.status("a").VolumeSubPath)
 		w.EndSandbox(before.Name)
 		require.True(t, w.Read(before.Name, after))
-		assert.True(t, affectsPlaces().Update(event.TypedUpdateEvent[*v1alpha1.Sandbox]{ObjectOld: before, ObjectNew: after}))
+		assert.True(t, affectsCapacity().Update(event.TypedUpdateEvent[*v1alpha1.Sandbox]{ObjectOld: before, ObjectNew: after}))
 
 		w.Fails[writeClaim] = statusWrite
 		_, _, err := w.pass()

@@ -21,7 +21,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/lookup"
 )
 
-// reconcileEnrolment does what lifecycle.Enrolment says. An enrolment takes no place, so its Sandbox is created here.
+// reconcileEnrolment does what lifecycle.Enrolment says. An enrolment takes no capacity, so its Sandbox is created here.
 func (r *Reconciler) reconcileEnrolment(ctx context.Context, claim *v1alpha1.SandboxClaim) (reconcile.Result, error) {
 	facts, err := r.enrolmentFacts(ctx, claim)
 	if err != nil {

@@ -40,7 +40,7 @@ func TestEnrolment_FromItsSandboxToItsDeletion(t *testing.T) {
 	assert.Equal(t, 2*time.Minute, w.Settle(w.r, "a").RequeueAfter)
 	assert.Equal(t, v1alpha1.PhaseCompleted, w.status().Phase)
 	assert.Empty(t, w.status().ViewAddress)
-	assert.Contains(t, w.Told()[0], "Normal SessionStored")
+	assert.Contains(t, w.Recorded()[0], "Normal SessionStored")
 
 	w.Now.Step(2 * time.Minute)
 	w.Settle(w.r, "a")

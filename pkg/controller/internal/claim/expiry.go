@@ -37,7 +37,7 @@ func (r *Reconciler) expire(ctx context.Context, cached *v1alpha1.SandboxClaim, 
 	if err != nil {
 		return reconcile.Result{}, err
 	}
-	if s == nil || !s.IsFor(claim) { // a cache that lags behind would cost a claim that may sleep its files
+	if s == nil || !s.IsFor(claim) { // with a cache that lags behind, a claim that could be suspended would lose its files
 		if s, err = sandboxOf(ctx, r.Own.Live, claim); err != nil {
 			return reconcile.Result{}, err
 		}
@@ -88,9 +88,9 @@ func (r *Reconciler) recordExpired(claim *v1alpha1.SandboxClaim, runtime *omniav
 	if expiry.Cause == lifecycle.ExpiredUnfit || expiry.Cause == lifecycle.ExpiredUnsaved {
 		event.Type = corev1.EventTypeWarning
 	}
-	r.Events.Tell(event)
+	r.Events.Record(event)
 	event.Regarding, event.Related = event.Related, event.Regarding
-	r.Events.Tell(event)
+	r.Events.Record(event)
 }
 
 func whyExpired(claim *v1alpha1.SandboxClaim, cause lifecycle.ExpiryCause) string {
@@ -111,7 +111,7 @@ func whyExpired(claim *v1alpha1.SandboxClaim, cause lifecycle.ExpiryCause) strin
 	}
 }
 
-// abandoned says whether the claim must be withdrawn, or sleep again, because no acquire waits for it any more. If an acquire may still wait, it returns when
+// abandoned says whether the claim must be withdrawn, or suspended again, because no acquire waits for it any more. If an acquire may still wait, it returns when
 // its wait lease ends.
 func (r *Reconciler) abandoned(claim *v1alpha1.SandboxClaim) (bool, time.Duration) {
 	if !acquirerules.Withdrawable(claim) && !lifecycle.WaitsToWake(claim) {

@@ -53,7 +53,7 @@ func TestExpiredClaim_IsDeletedAtItsMoment(t *testing.T) {
 				want = []string{"read SandboxClaim", "read AgentRuntime", deleteClaim}
 			}
 			assert.Equal(t, want, did)
-			assert.Equal(t, tt.told, w.Told()[0])
+			assert.Equal(t, tt.told, w.Recorded()[0])
 		})
 	}
 }
@@ -82,7 +82,7 @@ func TestExpiredClaim_ThatWasUsedMeanwhile_IsKept(t *testing.T) {
 			_, after, err := w.look()
 			require.NoError(t, err)
 			assert.Equal(t, setup.Soon, after)
-			assert.Empty(t, w.Told())
+			assert.Empty(t, w.Recorded())
 			assert.Equal(t, v1alpha1.PhaseBound, w.status().Phase)
 		})
 	}
@@ -96,7 +96,7 @@ func TestReleasedClaim_WhoseReleaseWasCancelled_IsKept_ThoughTheCacheLagsBehind(
 	require.NoError(t, err)
 	assert.Equal(t, []string{deleteClaim}, did)
 	assert.Equal(t, setup.Soon, after)
-	assert.Empty(t, w.Told())
+	assert.Empty(t, w.Recorded())
 	assert.Equal(t, v1alpha1.PhaseBound, w.status().Phase)
 }
 

@@ -28,7 +28,7 @@ func (r *Reconciler) migrate(ctx context.Context, claim *v1alpha1.SandboxClaim) 
 	if note := format1.LeftBehind(claim); note != "" {
 		regarding := setup.Ref(claim)
 		regarding.Name, regarding.UID = now.GetName(), now.GetUID()
-		r.Events.Tell(setup.Event{
+		r.Events.Record(setup.Event{
 			Regarding: regarding, Type: corev1.EventTypeWarning, Reason: reasonLeftByEarlierVersion, Action: setup.ActionReconcile, Note: note,
 		})
 	}

@@ -98,7 +98,7 @@ func (r *Reconciler) startPromotion(ctx context.Context, claim *v1alpha1.Sandbox
 	case r.refusedFor(claim) >= workspacerules.PromotionWait && !r.mayNeedApproval(ctx, claim):
 		// "a failure never blocks the reap"
 		metrics.Promotions.WithLabelValues(string(version.Spec.Cause), string(v1alpha1.PromotionFailed)).Inc()
-		r.Events.Tell(setup.Event{
+		r.Events.Record(setup.Event{
 			Regarding: setup.RuntimeRef(runtime), Related: setup.Ref(claim), Type: corev1.EventTypeWarning, Reason: reasonNotPromoted, Action: setup.ActionDelete,
 			Note: fmt.Sprintf("claim %s is ending or being suspended, and its work is not promoted: %v", claim.Name, err),
 		})

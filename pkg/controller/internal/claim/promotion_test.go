@@ -160,7 +160,7 @@ func TestClaimWithWork_ItsPromotionIsForbidden_EndsAfterFiveMinutesWithAWarning(
 	require.ErrorContains(t, err, "by a policy")
 	w.Now.Step(workspacerules.PromotionWait)
 	assert.True(t, w.ended())
-	assert.Regexp(t, "Warning NotPromoted claim a is ending or being suspended, and its work is not promoted: .*by a policy", w.Told()[0])
+	assert.Regexp(t, "Warning NotPromoted claim a is ending or being suspended, and its work is not promoted: .*by a policy", w.Recorded()[0])
 }
 
 func TestClaim_DeletedInTheForeground_DoesNotWaitForItsFiles(t *testing.T) {

@@ -1,5 +1,5 @@
 // Package claim copies the status of each Sandbox to its SandboxClaim, and deletes or suspends claims that have expired, after their work was promoted. It also leads
-// enrolments to their end. It does not decide which claims of a runtime get a Sandbox (controller/places does), and never writes to the host cluster (controller/sandboxes does).
+// enrolments to their end. It does not decide which claims of a runtime get a Sandbox (the capacity controller does), and never writes to the host cluster (controller/sandboxes does).
 //
 // When the snapshot of a suspension fails, the controller reports that directly to the tool server, because the
 // snapshot store may be down. status.suspension stays until that call has succeeded, so a new leader repeats it.
@@ -105,7 +105,7 @@ func (r *Reconciler) reconcile(ctx context.Context, request reconcile.Request) (
 	return r.update(ctx, claim, s, group, runtime, expiry)
 }
 
-// update writes the status of a claim that stays, and then suspends its Sandbox if it sleeps.
+// update writes the status of a claim that stays, and then suspends its Sandbox if the claim is being suspended.
 func (r *Reconciler) update(ctx context.Context, claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox,
 	group lifecycle.Group, runtime *omniav1alpha1.AgentRuntime,
 	expiry lifecycle.Expiry) (_ reconcile.Result, err error) {
@@ -185,7 +185,7 @@ func (r *Reconciler) laterState(ctx context.Context, claim *v1alpha1.SandboxClai
 	return live, r.Own.Live.Get(ctx, key, live)
 }
 
-// sandboxOf reads the Sandbox that the claim is bound to. It returns nil if there is none: controller/places then writes the claim's status.
+// sandboxOf reads the Sandbox that the claim is bound to. It returns nil if there is none: the capacity controller then writes the claim's status.
 func sandboxOf(ctx context.Context, from client.Reader, claim *v1alpha1.SandboxClaim) (*v1alpha1.Sandbox, error) {
 	if claim.Status.SandboxName == "" {
 		return nil, nil

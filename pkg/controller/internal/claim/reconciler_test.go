@@ -52,7 +52,7 @@ func TestClaim_FollowsItsSandbox(t *testing.T) {
 		assert.Equal(t, step.reason, w.ready().Reason)
 		assert.Equal(t, step.want == v1alpha1.PhaseBound, len(status.Addresses) > 0, "an address is published only while the sandbox is ready")
 		assert.Equal(t, len(step.more) > 0, apimeta.FindStatusCondition(status.Conditions, v1alpha1.ConditionIsolationWeakened) != nil)
-		assert.Equal(t, step.told, w.Told())
+		assert.Equal(t, step.told, w.Recorded())
 		if i == 1 {
 			first = status.BoundAt
 			assert.True(t, first.Time.Equal(w.Now.Now()))
@@ -113,7 +113,7 @@ func TestClaim_ChangedDuringItsReconcile_IsRequeued(t *testing.T) {
 	_, after, err := w.look()
 	require.NoError(t, err)
 	assert.Equal(t, setup.Soon, after)
-	assert.Empty(t, w.Told())
+	assert.Empty(t, w.Recorded())
 	w.Settle(w.r, "a")
 	assert.Equal(t, v1alpha1.PhaseBound, w.status().Phase)
 	assert.NotNil(t, w.status().ReleaseAt)

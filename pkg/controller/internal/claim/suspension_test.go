@@ -147,11 +147,11 @@ func TestSuspension_DeletesThePod_OnlyWhenItsSnapshotIsReady(t *testing.T) {
 			begin(w)
 			w.Settle(w.r, "a")
 			w.Now.Step(2 * idle)
-			assert.False(t, w.sleeps(), "no deadline ends it while its snapshot is being taken")
+			assert.False(t, w.suspends(), "no deadline ends it while its snapshot is being taken")
 			assert.Equal(t, v1alpha1.PhaseBound, w.status().Phase)
 
 			snapshot := w.attemptEnds(v1alpha1.ReasonStored)
-			assert.True(t, w.sleeps())
+			assert.True(t, w.suspends())
 			assert.True(t, snapshot.Spec.Suspension && snapshot.Spec.Keep)
 			assert.Equal(t, []string{snapshot.Name}, lifecycle.SnapshotsNeededBy(w.claim()))
 			assert.Nil(t, w.status().Suspension)
@@ -168,7 +168,7 @@ func TestRequestedSuspension_Fails_TheProcessesContinue_EvenUnderAnotherLeader(t
 	w.attemptEnds(v1alpha1.ReasonTooLarge)
 	const failure = "the suspension has failed. The sandbox keeps running. The cause (TooLarge): as it says"
 	assert.Equal(t, failure, lifecycle.SuspensionFailure(w.claim()))
-	assert.Contains(t, w.Told()[0], "Warning SuspensionFailed")
+	assert.Contains(t, w.Recorded()[0], "Warning SuspensionFailed")
 
 	w.newLeader()
 	assert.Equal(t, "DELETE ", w.reported())
@@ -178,7 +178,7 @@ func TestRequestedSuspension_Fails_TheProcessesContinue_EvenUnderAnotherLeader(t
 	w.requests()
 	assert.Empty(t, lifecycle.SuspensionFailure(w.claim()))
 	w.attemptEnds(v1alpha1.ReasonStored)
-	assert.True(t, w.sleeps())
+	assert.True(t, w.suspends())
 }
 
 func TestInterruptedSuspension_IsTakenAgain_ButNotForEver(t *testing.T) {
@@ -208,7 +208,7 @@ func TestRequestedSuspension_ThePodIsLost_TheCallerLearnsOfIt(t *testing.T) {
 	w.reports(v1alpha1.SandboxPending, v1alpha1.ReasonCreating)
 	w.reconciles()
 	assert.Regexp(t, `\(OriginLost\): .* its pod was deleted`, lifecycle.SuspensionFailure(w.claim()))
-	assert.False(t, lifecycle.Asleep(w.claim()))
+	assert.False(t, lifecycle.IsSuspended(w.claim()))
 }
 
 func TestDueSuspension_KeepsFailing_TheClaimStaysForItsRetention(t *testing.T) {
@@ -230,7 +230,7 @@ func TestDueSuspension_KeepsFailing_TheClaimStaysForItsRetention(t *testing.T) {
 			w.reconciles()
 			assert.False(t, w.Read("a", &v1alpha1.SandboxClaim{}))
 			assert.Len(t, w.snapshots(), 21, "the delay grows from 10 seconds to 5 minutes, and then to an hour")
-			assert.Regexp(t, `Warning Reaped .*\(TooLarge\)`, w.Told())
+			assert.Regexp(t, `Warning Reaped .*\(TooLarge\)`, w.Recorded())
 		})
 	}
 }
@@ -242,7 +242,7 @@ func TestDueSuspension_ARetrySucceeds_TheClaimIsSuspended(t *testing.T) {
 	w.reported()
 	w.Now.Step(w.reconciles())
 	w.attemptEnds(v1alpha1.ReasonStored)
-	assert.True(t, w.sleeps())
+	assert.True(t, w.suspends())
 	assert.Empty(t, v1alpha1.Warnings(w.status().Conditions))
 }
 
@@ -255,7 +255,7 @@ func TestDueSuspension_ARequest_RetriesAtOnce_AndTheClaimShowsItsRetention(t *te
 		require.True(t, lifecycle.RequestSuspension(c, &v1alpha1.SandboxClassSpec{Snapshots: true}, w.Now.Now()))
 	})
 	w.attemptEnds(v1alpha1.ReasonStored)
-	assert.True(t, w.sleeps())
+	assert.True(t, w.suspends())
 	assert.WithinDuration(t, w.Now.Now().Add(retention), w.status().RetainedUntil.Time, time.Second)
 }
 
@@ -277,9 +277,9 @@ func TestResume_ThatDoesNotFinish_LeavesTheClaimSuspended_WithTheSameSnapshot(t 
 		t.Run(name, func(t *testing.T) {
 			w := newDiskWorld(t)
 			snapshot := w.resumes()
-			require.False(t, w.sleeps())
+			require.False(t, w.suspends())
 			tt.happens(w)
-			assert.True(t, w.sleeps())
+			assert.True(t, w.suspends())
 			assert.Equal(t, snapshot.UID, w.status().SnapshotRef.UID)
 			assert.Len(t, w.snapshots(), 1, "half a restore is never saved")
 			assert.Equal(t, tt.failure, lifecycle.ResumeFailure(w.claim()))

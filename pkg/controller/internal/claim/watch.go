@@ -47,7 +47,7 @@ func Add(to setup.Clusters) error {
 
 // waitedForFirst makes a new leader begin with the claims that an acquire may wait for.
 func waitedForFirst(claim *v1alpha1.SandboxClaim, listed bool) int {
-	settled := claim.Status.Phase == v1alpha1.PhaseBound || lifecycle.Asleep(claim) || lifecycle.Terminal(claim.Status.Phase)
+	settled := claim.Status.Phase == v1alpha1.PhaseBound || lifecycle.IsSuspended(claim) || lifecycle.Terminal(claim.Status.Phase)
 	if listed && settled && claim.DeletionTimestamp == nil && !format1.NeedsMigration(claim) {
 		return setup.LowPriority
 	}

@@ -53,7 +53,7 @@ func Write(ctx context.Context, to setup.Clusters, before, claim *v1alpha1.Sandb
 	recordPhase(to.Events, before, claim, runtime)
 	recordIsolation(to.Events, before, claim, runtime)
 	if failure := lifecycle.SuspensionFailure(claim); failure != "" && failure != lifecycle.SuspensionFailure(before) {
-		to.Events.Tell(setup.Event{
+		to.Events.Record(setup.Event{
 			Regarding: setup.Ref(claim), Related: setup.RuntimeRef(runtime), Type: corev1.EventTypeWarning,
 			Reason: v1alpha1.ConditionSuspensionFailed, Action: setup.ActionReconcile, Note: failure,
 		})
@@ -82,12 +82,12 @@ func recordPhase(to setup.Events, before, claim *v1alpha1.SandboxClaim, runtime 
 		}
 	case v1alpha1.PhaseFailed:
 		event.Type = corev1.EventTypeWarning
-		to.Tell(setup.Event{
+		to.Record(setup.Event{
 			Regarding: event.Related, Related: event.Regarding, Type: event.Type, Reason: is.Reason, Action: event.Action,
 			Note: fmt.Sprintf("claim %s failed: %s", claim.Name, is.Message),
 		})
 	case v1alpha1.PhasePending:
-		if lifecycle.Asleep(claim) {
+		if lifecycle.IsSuspended(claim) {
 			break
 		}
 		if before.Status.Phase != v1alpha1.PhaseBound && !needsAction.Has(is.Reason) {
@@ -95,7 +95,7 @@ func recordPhase(to setup.Events, before, claim *v1alpha1.SandboxClaim, runtime 
 		}
 		event.Type = corev1.EventTypeWarning
 	}
-	to.Tell(event)
+	to.Record(event)
 }
 
 // recordIsolation records an Event when the sandbox's isolation begins to differ from its class, and when it matches again.
@@ -118,7 +118,7 @@ func recordIsolation(to setup.Events, before, claim *v1alpha1.SandboxClaim, runt
 		default:
 			continue
 		}
-		to.Tell(event)
+		to.Record(event)
 	}
 }
 

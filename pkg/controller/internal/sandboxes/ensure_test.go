@@ -163,13 +163,13 @@ func TestChangedObject_IsRestored_ExceptForWhatOthersMaySet(t *testing.T) {
 			require.NoError(t, err)
 			assert.Equal(t, []string{"patch " + kind}, did, "no status is written after a conflict")
 			assert.Equal(t, setup.Soon, after)
-			assert.Empty(t, w.Told())
+			assert.Empty(t, w.Recorded())
 
 			clear(w.Fails)
 			did, _, err = w.look()
 			require.NoError(t, err)
 			assert.Equal(t, []string{"patch " + kind}, did)
-			assert.Len(t, w.Told(), tt.told)
+			assert.Len(t, w.Recorded(), tt.told)
 			setuptest.Update(w.World, name, tt.object, func(o client.Object) {
 				assert.Equal(t, map[string]string{"team": "x"}, o.GetAnnotations())
 				assert.Equal(t, []string{"example.test/theirs"}, o.GetFinalizers())
@@ -215,7 +215,7 @@ func TestAllowedService_Changes_ThePolicyIsUpdatedInOneWrite(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, []string{"read Service", "patch NetworkPolicy", writeStatus}, did)
 	assert.Equal(t, metav1.ConditionTrue, w.condition(v1alpha1.ConditionEgressResolved).Status)
-	told := w.Told()
+	told := w.Recorded()
 	require.Len(t, told, 1)
 	assert.Contains(t, told[0], "Normal EgressUpdated", "nobody modified the policy")
 }

@@ -125,7 +125,7 @@ func TestSuspend_ThePodGoesBeforeItsPolicy_AndTheAddressStays(t *testing.T) {
 	w.settle()
 	assert.Equal(t, v1alpha1.SandboxReady, w.status().Phase)
 	assert.Equal(t, addresses, w.status().Addresses)
-	assert.Empty(t, w.Told(), "nothing was repaired")
+	assert.Empty(t, w.Recorded(), "nothing was repaired")
 }
 
 func TestSuspend_APodStaysOnALostNode_OnlyAClaimsSandboxComesToRest(t *testing.T) {

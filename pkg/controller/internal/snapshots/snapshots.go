@@ -155,7 +155,7 @@ func (r *Reconciler) advance(ctx context.Context, snapshot *v1alpha1.SandboxSnap
 func (r *Reconciler) recordOmitted(snapshot *v1alpha1.SandboxSnapshot) {
 	origin := snapshot.Spec.Origin
 	claim := metav1.ObjectMeta{Namespace: snapshot.Namespace, Name: origin.ClaimName, UID: origin.ClaimUID}
-	r.Events.Tell(setup.Event{
+	r.Events.Record(setup.Event{
 		Regarding: setup.Ref(&v1alpha1.SandboxClaim{ObjectMeta: claim}), Type: corev1.EventTypeWarning,
 		Reason: reasonPathsOmitted, Action: setup.ActionReconcile, Note: snapshot.Status.Message,
 	})

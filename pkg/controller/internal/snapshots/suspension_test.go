@@ -106,7 +106,7 @@ func TestTake_ThePodHasOmittedPaths_TheSnapshotAndItsCopyNameThem(t *testing.T) 
 	w := newWorld(t, setuptest.Snapshot("new"))
 	status, _ := w.takes(snapshotapi.Report{Done: true, Bytes: 42, Omitted: `"/cache"`})
 	assert.Equal(t, want, status.Message)
-	assert.Regexp(t, `Warning PathsOmitted .*/cache`, w.Told())
+	assert.Regexp(t, `Warning PathsOmitted .*/cache`, w.Recorded())
 
 	original := setuptest.ReadySnapshot("saved")
 	original.Status = status

@@ -94,7 +94,7 @@ func (r *Reconciler) recordEvent(before, after *omniav1alpha1.ToolRegistry) {
 	if wasFalse {
 		kind = corev1.EventTypeNormal
 	}
-	r.Events.Tell(setup.Event{
+	r.Events.Record(setup.Event{
 		Regarding: &corev1.ObjectReference{
 			APIVersion: omniav1alpha1.SchemeGroupVersion.String(), Kind: "ToolRegistry", Namespace: after.Namespace, Name: after.Name, UID: after.UID,
 		},

@@ -134,7 +134,7 @@ func TestReconcile_WhatDoesNotChangeIsNotWritten(t *testing.T) {
 	did, _, err = w.look()
 	require.NoError(t, err)
 	assert.Empty(t, did)
-	assert.Empty(t, w.Told(), "that all is well is nothing that a person must know")
+	assert.Empty(t, w.Recorded(), "that all is well is nothing that a person must know")
 }
 
 func TestReconcile_FalseAndTrueAgain_ToldOnceEach(t *testing.T) {
@@ -147,7 +147,7 @@ func TestReconcile_FalseAndTrueAgain_ToldOnceEach(t *testing.T) {
 	assert.Equal(t, metav1.ConditionFalse, is.Status)
 	assert.Equal(t, int64(2), is.ObservedGeneration)
 	assert.True(t, is.LastTransitionTime.Time.Equal(setuptest.Began.Add(time.Minute)), is.LastTransitionTime)
-	told := w.Told()
+	told := w.Recorded()
 	require.Len(t, told, 1)
 	assert.True(t, strings.HasPrefix(told[0], "Warning UnknownPort handler run: "), told[0])
 
@@ -156,24 +156,24 @@ func TestReconcile_FalseAndTrueAgain_ToldOnceEach(t *testing.T) {
 	is = w.settled()
 	assert.Equal(t, omniav1alpha1.ReasonUnknownSandbox, is.Reason)
 	assert.True(t, is.LastTransitionTime.Time.Equal(setuptest.Began.Add(time.Minute)), "it was wrong since then: %s", is.LastTransitionTime)
-	assert.Empty(t, w.Told(), "it was wrong before")
+	assert.Empty(t, w.Recorded(), "it was wrong before")
 
 	w.change(func(s *omniav1alpha1.ToolRegistrySpec) { s.Handlers[0].Sandbox = nil })
 	is = w.settled()
 	assert.Equal(t, metav1.ConditionTrue, is.Status)
 	assert.True(t, is.LastTransitionTime.Time.Equal(setuptest.Began.Add(2*time.Minute)), is.LastTransitionTime)
-	assert.Equal(t, []string{"Normal Valid " + is.Message}, w.Told())
+	assert.Equal(t, []string{"Normal Valid " + is.Message}, w.Recorded())
 }
 
 func TestReconcile_NoSandboxesAnyMore_TheConditionGoes_TheirsStay(t *testing.T) {
 	w := newWorld(t, registryOf("none", ""))
 	w.someoneWrites("Ready")
 	require.Equal(t, metav1.ConditionFalse, w.settled().Status)
-	w.Told()
+	w.Recorded()
 	w.change(func(s *omniav1alpha1.ToolRegistrySpec) { *s = omniav1alpha1.ToolRegistrySpec{} })
 	assert.Nil(t, w.settled())
 	assert.NotNil(t, w.condition("Ready"))
-	assert.Empty(t, w.Told())
+	assert.Empty(t, w.Recorded())
 
 	without := registryOf("small", "")
 	without.Spec = omniav1alpha1.ToolRegistrySpec{}
@@ -195,7 +195,7 @@ func TestReconcile_SomebodyWritesMeanwhile_TheirConditionStays(t *testing.T) {
 	require.NoError(t, err, "a conflict is nothing that went wrong")
 	assert.Positive(t, result.RequeueAfter, "it is looked at again")
 	assert.Nil(t, w.condition(omniav1alpha1.ConditionSandboxesValid), "nothing was written over what it had not seen")
-	assert.Empty(t, w.Told())
+	assert.Empty(t, w.Recorded())
 
 	require.NotNil(t, w.settled())
 	assert.Equal(t, before, w.condition("Ready"))
@@ -206,7 +206,7 @@ func TestReconcile_ACacheThatLagsBehindTheClass_NoFalseAlarm(t *testing.T) {
 	w := newWorld(t, registryOf("small", ""))
 	w.Lags["SandboxClass small"] = nil
 	assert.Equal(t, metav1.ConditionTrue, w.settled().Status)
-	assert.Empty(t, w.Told())
+	assert.Empty(t, w.Recorded())
 }
 
 func TestReconcile_WhatCannotBeRead_IsTriedAgainAndSaysNothing(t *testing.T) {

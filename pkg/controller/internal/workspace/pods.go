@@ -113,7 +113,7 @@ func (p *pass) start(ctx context.Context, w work) error {
 		p.requeueIn(left)
 		return nil
 	}
-	if room, err := p.hasRoom(ctx, 0); !room {
+	if room, err := p.isWithinLimit(ctx, 0); !room {
 		return err
 	}
 	job, err := w.next(ctx)
@@ -127,7 +127,7 @@ func (p *pass) start(ctx context.Context, w work) error {
 	}
 	started := false
 	if err = p.isolate(ctx); err == nil {
-		started, err = p.createIfRoom(ctx, pod)
+		started, err = p.createWithinLimit(ctx, pod)
 	}
 	switch {
 	case err != nil:
@@ -141,17 +141,17 @@ func (p *pass) start(ctx context.Context, w work) error {
 	return w.report(ctx, job.For, "")
 }
 
-func (p *pass) createIfRoom(ctx context.Context, pod *corev1.Pod) (bool, error) {
+func (p *pass) createWithinLimit(ctx context.Context, pod *corev1.Pod) (bool, error) {
 	others := p.inFlight.Add(1) - 1
 	defer p.inFlight.Add(-1)
-	if room, err := p.hasRoom(ctx, int(others)); !room {
+	if room, err := p.isWithinLimit(ctx, int(others)); !room {
 		return false, err
 	}
 	return true, p.Host.Create(ctx, pod)
 }
 
-// hasRoom says whether fewer workspace pods run in the cluster than may, with this many being created. If not, the namespace is reconciled again soon.
-func (p *pass) hasRoom(ctx context.Context, inFlight int) (bool, error) {
+// isWithinLimit says whether fewer workspace pods run in the cluster than may, with this many being created. If not, the namespace is reconciled again soon.
+func (p *pass) isWithinLimit(ctx context.Context, inFlight int) (bool, error) {
 	all, err := p.workspacePods(ctx, metav1.NamespaceAll)
 	if err != nil {
 		return false, err

@@ -76,7 +76,7 @@ func (p *pass) announce(version *v1alpha1.ProjectVersion) {
 		event.Note = fmt.Sprintf("AgentRuntime %s proposes changes to %s (files: %d): %s", version.Spec.AgentRuntime,
 			version.Spec.Project, status.Added+status.Changed+status.Removed+status.Conflicts, review)
 	}
-	p.Events.Tell(event)
+	p.Events.Record(event)
 }
 
 // proposalGroup has the labels by which the pending proposals of a namespace are counted.

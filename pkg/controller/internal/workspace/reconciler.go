@@ -195,5 +195,5 @@ func (p *pass) patch(ctx context.Context, before, after client.Object) error {
 }
 
 func (p *pass) warn(about *corev1.ObjectReference, reason, note string) {
-	p.Events.Tell(setup.Event{Regarding: about, Type: corev1.EventTypeWarning, Reason: reason, Action: setup.ActionReconcile, Note: note})
+	p.Events.Record(setup.Event{Regarding: about, Type: corev1.EventTypeWarning, Reason: reason, Action: setup.ActionReconcile, Note: note})
 }

@@ -148,7 +148,7 @@ func exit(pod *corev1.Pod, how corev1.ContainerStateTerminated) {
 func (w *world) look() ([]string, time.Duration, error) {
 	w.Helper()
 	did, result, err := w.Reconcile(w.r, setuptest.Namespace)
-	w.events += strings.Join(w.Told(), "\n")
+	w.events += strings.Join(w.Recorded(), "\n")
 	return slices.DeleteFunc(did, func(call string) bool { return strings.HasPrefix(call, "read ") }), result.RequeueAfter, err
 }
 

@@ -98,7 +98,7 @@ func (c *call) forward(ofSDK context.Context, asked upstream.Call) (result *sand
 	ctx, cancel := context.WithCancel(c.ctx)
 	defer cancel()
 	defer context.AfterFunc(ofSDK, cancel)()
-	asked.Room = c.room
+	asked.Reserve = c.reserve
 	if c.progress != nil {
 		asked.Progress = c.progress.passOn
 		c.Waiting = func(s v1alpha1.SandboxAcquireStatus) {
@@ -191,7 +191,7 @@ func (c *call) connect(ctx context.Context, sandbox *sandboxclient.Sandbox) (_ *
 		if c.IsToolPort(port) && key.path == "/mcp" && !key.sse {
 			return upstream.OpenToolServer(ctx, endpoint), nil
 		}
-		return upstream.Open(ctx, endpoint, c.room)
+		return upstream.Open(ctx, endpoint, c.reserve)
 	})
 	switch {
 	case err == nil || core.IsRefusal(err) || core.IsNotSent(err):

@@ -112,7 +112,7 @@ func (h *handler) serve(w *response, r *http.Request) error {
 	if r.Header.Get(core.FilesHeader) != "" { // only our packages send it, and an agent gets a notice instead
 		ctx = core.GuardFiles(ctx, r)
 	}
-	asked := &request{ctx: ctx, route: route, room: func(answer int) error { return memory.grow(size + answer) }}
+	asked := &request{ctx: ctx, route: route, reserve: func(answer int) error { return memory.grow(size + answer) }}
 	defer every(h.core.Clock, heartbeat, w.beat)()
 	h.mcp.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), requestKey{}, asked)))
 	return nil
@@ -129,7 +129,7 @@ func (h *handler) serveRelease(w http.ResponseWriter, r *http.Request, route cor
 	return nil
 }
 
-func readBody(r *http.Request, room upstream.Room) ([]byte, error) {
+func readBody(r *http.Request, reserve upstream.Reserve) ([]byte, error) {
 	var body bytes.Buffer
 	for {
 		_, err := io.CopyN(&body, r.Body, upstream.SmallMessage)
@@ -142,7 +142,7 @@ func readBody(r *http.Request, room upstream.Room) ([]byte, error) {
 		if err != nil {
 			return nil, apierrors.NewBadRequest(fmt.Sprintf("reading the body: %v: send it again", err))
 		}
-		if err := room(body.Len()); err != nil {
+		if err := reserve(body.Len()); err != nil {
 			return nil, err
 		}
 	}

@@ -59,7 +59,7 @@ func (c *call) reportLoss(ctx context.Context, session *upstream.Session, tool s
 	listing, cancel := context.WithTimeout(ctx, core.ReportTimeout)
 	defer cancel()
 	// All tools of the tool server take it, so a conversation's first call need not wait for their list.
-	if len(result.StructuredContent) > 0 && (session.IsToolServer() || takesNotice(session.Tool(listing, c.room, tool).OutputSchema)) {
+	if len(result.StructuredContent) > 0 && (session.IsToolServer() || takesNotice(session.Tool(listing, c.reserve, tool).OutputSchema)) {
 		result.StructuredContent = withNotice(result.StructuredContent, notice)
 	}
 	c.MarkReported(ctx)

@@ -25,15 +25,15 @@ func (s *Server) Close() { s.sessions.close() }
 
 // Serve serves one client on one route, until the client or ctx ends.
 func (s *Server) Serve(ctx context.Context, transport mcp.Transport, route core.Route) error {
-	only := &request{ctx: ctx, route: route, room: func(int) error { return nil }}
+	only := &request{ctx: ctx, route: route, reserve: func(int) error { return nil }}
 	return s.server(func(context.Context) *request { return only }).Run(ctx, transport)
 }
 
 // request is what a call knows of the way it came.
 type request struct {
-	ctx   context.Context // ends when the caller has gone
-	route core.Route
-	room  upstream.Room
+	ctx     context.Context // ends when the caller has gone
+	route   core.Route
+	reserve upstream.Reserve
 }
 
 // server answers all but tools/list and tools/call by itself, so that a client that merely connects costs no sandbox.

@@ -31,8 +31,8 @@ type sessionKey struct {
 
 // sessions are the MCP sessions with sandboxes. They are kept between calls, because a browser or a shell may live in one.
 type sessions struct {
-	clock  clock.WithDelayedExecution
-	places *fairshare.Limit[string] // by namespace
+	clock clock.WithDelayedExecution
+	slots *fairshare.Limit[string] // by namespace
 
 	mu   sync.Mutex
 	kept map[sessionKey]*kept
@@ -50,7 +50,7 @@ type kept struct {
 }
 
 func newSessions(clock clock.WithDelayedExecution) *sessions {
-	return &sessions{clock: clock, places: fairshare.New[string](maxSessions), kept: map[sessionKey]*kept{}}
+	return &sessions{clock: clock, slots: fairshare.New[string](maxSessions), kept: map[sessionKey]*kept{}}
 }
 
 // use returns the session of this key, which it opens if there is none or the server has lost it. It is kept at least until done is called.
@@ -90,7 +90,7 @@ func (s *sessions) join(key sessionKey) (*kept, error) {
 	defer s.mu.Unlock()
 	k := s.kept[key]
 	if k == nil {
-		if !s.takePlace(key) {
+		if !s.acquireSlot(key) {
 			return nil, core.Refuse(metav1.StatusReasonTooManyRequests,
 				"the gateway has too many sessions with your sandboxes: call again when a call has ended")
 		}
@@ -102,11 +102,11 @@ func (s *sessions) join(key sessionKey) (*kept, error) {
 	return k, nil
 }
 
-func (s *sessions) takePlace(key sessionKey) bool {
+func (s *sessions) acquireSlot(key sessionKey) bool {
 	for {
 		count, oldest := s.among(func(other sessionKey) bool { return other.Claim == key.Claim })
 		if count < maxSessionsOfClaim {
-			if s.places.Take(key.Namespace) {
+			if s.slots.Take(key.Namespace) {
 				return true
 			}
 			_, oldest = s.among(func(other sessionKey) bool { return other.Namespace == key.Namespace })
@@ -157,7 +157,7 @@ func (s *sessions) expire(k *kept) {
 // remove forgets a session that has no users, and returns what closes it.
 func (s *sessions) remove(k *kept) (closeSession func()) {
 	delete(s.kept, k.key)
-	s.places.Return(k.key.Namespace)
+	s.slots.Return(k.key.Namespace)
 	OpenSessions.Dec()
 	if k.expiry != nil {
 		k.expiry.Stop()

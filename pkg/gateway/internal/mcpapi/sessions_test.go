@@ -24,7 +24,7 @@ func TestSessions_NamespaceAtItsLimit_LosesAnIdleSession_AndNoBusyOne(t *testing
 	waittest.CloseAtEnd(t, sandbox)
 	all := newSessions(clock.RealClock{})
 	defer all.close()
-	all.places = fairshare.New[string](1)
+	all.slots = fairshare.New[string](1)
 	use := func(path string) (done func(), _ error) {
 		_, done, err := all.use(t.Context(), sessionKey{path: path}, func() (*upstream.Session, error) {
 			at := &url.URL{Scheme: "http", Host: sandbox.Listener.Addr().String(), Path: path}

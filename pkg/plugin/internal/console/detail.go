@@ -74,7 +74,7 @@ func (c *Console) addClaimButtons(ctx context.Context, page *detailPage, facts e
 		page.Buttons = append(page.Buttons, c.offer(ctx, b, claim, needed))
 	}
 	bound := claim.Status.Phase == v1alpha1.PhaseBound
-	if claim.Spec.TargetPath != "" && (bound || lifecycle.Asleep(claim)) {
+	if claim.Spec.TargetPath != "" && (bound || lifecycle.IsSuspended(claim)) {
 		add(button{Label: "Review changes", Path: "/review", Busy: busyComparing}, maySync)
 	}
 	if claim.Status.Phase == v1alpha1.PhaseFailed {

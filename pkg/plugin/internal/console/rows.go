@@ -68,7 +68,7 @@ func claimActivity(claim *v1alpha1.SandboxClaim) string {
 		return stateEnded
 	case claim.Status.Phase == v1alpha1.PhaseBound:
 		return stateRunning
-	case lifecycle.Asleep(claim):
+	case lifecycle.IsSuspended(claim):
 		return stateSuspended
 	}
 	return stateWaiting

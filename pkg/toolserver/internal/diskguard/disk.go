@@ -37,8 +37,8 @@ func (u usage) fullest() area {
 	return slices.MaxFunc(u, func(a, b area) int { return cmp.Compare(a.excess(), b.excess()) })
 }
 
-// room returns how much can be written before the guard may have to act.
-func (u usage) room() int64 {
+// available returns how much can be written before the guard may have to act.
+func (u usage) available() int64 {
 	if excess := u.fullest().excess(); excess <= 0 {
 		return -excess
 	}

@@ -103,7 +103,7 @@ func (g *Guard) awaitActivity(ctx context.Context, started <-chan struct{}) bool
 func (g *Guard) pause() time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return min(max(time.Duration((g.last.room()-g.grown)/maxGrowth)*time.Millisecond, minPause), maxPause)
+	return min(max(time.Duration((g.last.available()-g.grown)/maxGrowth)*time.Millisecond, minPause), maxPause)
 }
 
 // isDue looks at the node's disk, and reports whether the files should be added up.
@@ -112,7 +112,7 @@ func (g *Guard) isDue(forResult bool) bool {
 	defer g.mu.Unlock()
 	g.noteGrowth()
 	age := time.Since(g.measuredAt)
-	if g.grown > g.last.room() {
+	if g.grown > g.last.available() {
 		return forResult && g.took < patience || age >= (1+urgentFactor)*g.took
 	}
 	return !forResult && age >= max(routineInterval, routineFactor*g.took)

@@ -14,7 +14,7 @@ import (
 // streamsSaved is how many streams of the largest size are kept.
 const streamsSaved = 4
 
-var errNoRoom = errors.New("no more is saved")
+var errFull = errors.New("no more is saved")
 
 // SavedOutputs are the files with the output that did not fit into results. Together they stay within a limit, because
 // a full volume evicts the pod. The oldest are removed first.
@@ -153,7 +153,7 @@ func (s *Spool) append(data []byte) {
 	s.reserved += room
 	s.saved += int64(n)
 	if s.err = err; err == nil && n < len(data) {
-		s.err = errNoRoom
+		s.err = errFull
 	}
 }
 

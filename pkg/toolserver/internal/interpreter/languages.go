@@ -72,12 +72,6 @@ func languageNamed(name string) (language, error) {
 		ErrLanguage, name)
 }
 
-// CheckLanguage refuses a language that no image can run. An empty one means Python.
-func CheckLanguage(language string) error {
-	_, err := languageNamed(language)
-	return err
-}
-
 // Languages returns the languages whose program the image has.
 func (in *Interpreter) Languages() []string {
 	var names []string

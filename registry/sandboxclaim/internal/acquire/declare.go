@@ -112,7 +112,7 @@ func (a *acquisition) withdrawMount(ctx context.Context, claim *sandbox.SandboxC
 	return nil
 }
 
-// endReplaced deletes the claim of the session that a declaration replaces, once the new claim is Bound. It also does so if that waits for a place, which
+// endReplaced deletes the claim of the session that a declaration replaces, once the new claim is Bound. It also does so if that waits for capacity, which
 // may be the earlier claim's. If it fails, that claim is left to expire.
 func (a *acquisition) endReplaced(ctx context.Context, claim *sandbox.SandboxClaim) {
 	if a.req.replacesSession == "" || a.req.dryRun || a.history.endedReplaced || claim == nil {

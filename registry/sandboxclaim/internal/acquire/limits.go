@@ -27,7 +27,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 )
 
-// createWithinLimits creates the claim if its session has room for it: Bound to a free Sandbox if there is one that fits, or else to wait for a new one.
+// createWithinLimits creates the claim if its session's limits allow it: Bound to a free Sandbox if there is one that fits, or else to wait for a new one.
 // The create fails if the session got another claim since its claims were counted, so that several replicas together cannot exceed its limits. Then they
 // are counted again. That ends when the session is full.
 func (a *acquisition) createWithinLimits(ctx context.Context, fresh *sandbox.SandboxClaim) (*sandbox.SandboxClaim, error) {
@@ -243,17 +243,17 @@ func (a *acquisition) stillFull(ctx context.Context, claim *sandbox.SandboxClaim
 	return lifecycle.FullLimit(session.use, a.limitsNow(ctx, claim)), err
 }
 
-// refuseFull returns the error for a claim whose session has no room for it, after it has withdrawn the claim.
+// refuseFull returns the error for a claim whose session is full, after it has withdrawn the claim.
 func (a *acquisition) refuseFull(ctx context.Context, claim *sandbox.SandboxClaim, limit lifecycle.Limit) error {
-	if err := a.withdrawUnplaced(ctx, claim, limit); err != nil {
+	if err := a.withdrawOverLimit(ctx, claim, limit); err != nil {
 		return err
 	}
 	return sessionFull(limit, claim, a.limitsNow(ctx, claim))
 }
 
-// withdrawUnplaced deletes a claim for which its session has no room, if this call created it. It gives a conflict if the claim has changed, because
+// withdrawOverLimit deletes a claim whose session is full, if this call created it. It gives a conflict if the claim has changed, because
 // the controller may have admitted it.
-func (a *acquisition) withdrawUnplaced(ctx context.Context, claim *sandbox.SandboxClaim, limit lifecycle.Limit) error {
+func (a *acquisition) withdrawOverLimit(ctx context.Context, claim *sandbox.SandboxClaim, limit lifecycle.Limit) error {
 	if a.history.created != claim.UID {
 		return nil
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // resume cancels the release of the session's other claims, if the call asks for that and the conversation's end was reported. own is released, or
-// new: a call that is refused a new claim must not keep those whose places it needs.
+// new: a call that is refused a new claim must not keep those whose capacity it needs.
 func (a *acquisition) resume(ctx context.Context, own *sandbox.SandboxClaim) error {
 	if !a.req.resumeSession || a.req.dryRun || a.history.recreated { // a call that creates its claim again began before the release
 		return nil

@@ -43,7 +43,7 @@ type progress struct {
 
 func (p progress) answer() (*sandbox.SandboxClaim, error) { return p.claim, p.blocked }
 
-// waitFor returns the progress of a call that waits for this claim. A session's room changes without an event of the claim, so that is polled.
+// waitFor returns the progress of a call that waits for this claim. A session's free capacity changes without an event of the claim, so that is polled.
 func waitFor(claim *sandbox.SandboxClaim) progress {
 	if heldBySession(claim) {
 		return progress{next: thenPoll, claim: claim}

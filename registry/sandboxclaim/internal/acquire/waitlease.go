@@ -21,13 +21,13 @@ import (
 const withdrawalTimeout = 5 * time.Second
 
 // record writes once to a claim that is not Bound that this call waits for it, and that it is in use, which cancels a scheduled release. A release
-// that is scheduled later is not cancelled, because the conversation ended after this call began. It wakes a claim that sleeps.
+// that is scheduled later is not cancelled, because the conversation ended after this call began. It wakes a claim that is suspended.
 func (a *acquisition) record(ctx context.Context, claim *sandbox.SandboxClaim) (*sandbox.SandboxClaim, error) {
 	if a.req.dryRun || a.history.recorded == claim.UID {
 		return claim, nil
 	}
-	asleep := lifecycle.Asleep(sandboxclaim.Versioned(claim))
-	if asleep {
+	suspended := lifecycle.IsSuspended(sandboxclaim.Versioned(claim))
+	if suspended {
 		if err := a.waiters.Backlog.Admit(claim.Namespace, a.req.key.runtime, a.terms.owner); err != nil {
 			return nil, err
 		}
@@ -37,7 +37,7 @@ func (a *acquisition) record(ctx context.Context, claim *sandbox.SandboxClaim) (
 	asksAgain := a.req.waitSeconds > 0 || current != nil // a claim that was created by hand gets no lease from a caller who does not wait
 	waits := a.history.waiting || asksAgain && acquirerules.WaitEndsSoon(current, a.req.leaseSeconds(), now)
 	_, longer := acquirerules.ExtendWait(current, a.req.leaseSeconds(), now)
-	if asleep || waits && longer || claim.Status.ReleaseAt != nil {
+	if suspended || waits && longer || claim.Status.ReleaseAt != nil {
 		cancelled := false
 		updated, err := a.claims.UpdateStatus(ctx, claim, func(fresh *sandbox.SandboxClaim) (bool, error) {
 			if err := sandboxclaim.Usable(fresh); err != nil {

@@ -75,7 +75,7 @@ func (s syncing) describe(ctx context.Context, claim *v1alpha1.SandboxClaim) (_ 
 		}
 	}
 	spec, promoted := workspacerules.WorkOf(claim, box)
-	if !promoted || claim.Status.Phase != v1alpha1.PhaseBound && !lifecycle.Asleep(claim) || claim.DeletionTimestamp != nil {
+	if !promoted || claim.Status.Phase != v1alpha1.PhaseBound && !lifecycle.IsSuspended(claim) || claim.DeletionTimestamp != nil {
 		return v1alpha1.ProjectVersionSpec{}, notPromoted(claim, box)
 	}
 	spec.Cause = v1alpha1.CauseAsked

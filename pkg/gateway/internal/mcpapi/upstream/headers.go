@@ -34,7 +34,7 @@ func (s *Session) headersFor(ctx context.Context, tool string, call Call) http.H
 	}
 	known, ok := s.marked.Get(tool)
 	if !ok {
-		found := s.Tool(ctx, call.Room, tool)
+		found := s.Tool(ctx, call.Reserve, tool)
 		if known = markedIn(found.InputSchema); found.Name != "" && len(tool) <= maxMarkedLength {
 			s.marked.Add(tool, known)
 		}

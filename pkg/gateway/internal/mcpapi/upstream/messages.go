@@ -25,8 +25,8 @@ const (
 // ErrTooLarge says that a message is longer than MaxMessage.
 var ErrTooLarge = errors.New("the sandbox sent a message of more than 16 MiB: ask for less at once")
 
-// Room is told the size of a message as it grows, and may refuse it.
-type Room func(size int) error
+// Reserve is called with the size of a message as it grows, and may refuse it.
+type Reserve func(size int) error
 
 // message is a JSON-RPC message. What a sandbox may make large stays encoded.
 type message struct {
@@ -59,9 +59,9 @@ func decode(data []byte) (*message, error) {
 
 // metered counts what is read for one message.
 type metered struct {
-	from io.Reader
-	room Room
-	size int
+	from    io.Reader
+	reserve Reserve
+	size    int
 }
 
 func (m *metered) Read(p []byte) (int, error) {
@@ -69,7 +69,7 @@ func (m *metered) Read(p []byte) (int, error) {
 		return 0, ErrTooLarge
 	}
 	if m.size > SmallMessage {
-		if err := m.room(m.size); err != nil {
+		if err := m.reserve(m.size); err != nil {
 			return 0, err
 		}
 	}
@@ -87,8 +87,8 @@ type events struct {
 	retry  time.Duration
 }
 
-func newEvents(from io.Reader, room Room) *events {
-	meter := &metered{from: from, room: room}
+func newEvents(from io.Reader, reserve Reserve) *events {
+	meter := &metered{from: from, reserve: reserve}
 	return &events{meter: meter, lines: bufio.NewReader(meter)}
 }
 
@@ -143,8 +143,8 @@ func isEventStream(answer *http.Response) bool {
 }
 
 // onlyMessage reads an answer that is not an event stream.
-func onlyMessage(answer *http.Response, room Room) (*message, error) {
-	data, err := io.ReadAll(&metered{from: answer.Body, room: room})
+func onlyMessage(answer *http.Response, reserve Reserve) (*message, error) {
+	data, err := io.ReadAll(&metered{from: answer.Body, reserve: reserve})
 	if err != nil {
 		return nil, err
 	}

@@ -81,7 +81,7 @@ type Call struct {
 	Params, Meta map[string]any
 	// Progress gets the params of each notifications/progress. It may be nil.
 	Progress func(json.RawMessage)
-	Room     Room
+	Reserve  Reserve
 }
 
 func newSession(ctx context.Context, endpoint Endpoint) *Session {
@@ -100,14 +100,14 @@ func OpenToolServer(ctx context.Context, endpoint Endpoint) *Session {
 }
 
 // Open begins a session, which outlives ctx.
-func Open(ctx context.Context, endpoint Endpoint, room Room) (*Session, error) {
+func Open(ctx context.Context, endpoint Endpoint, reserve Reserve) (*Session, error) {
 	s := newSession(ctx, endpoint)
 	var err error
 	if endpoint.SSE {
 		err = s.openStream(ctx)
 	}
 	if err == nil {
-		err = s.initialize(ctx, room)
+		err = s.initialize(ctx, reserve)
 	}
 	if err != nil {
 		s.Close()
@@ -125,8 +125,8 @@ type agreement struct {
 	ServerInfo                    struct{ Name string }
 }
 
-func (s *Session) greet(ctx context.Context, room Room) (agreed agreement, _ error) {
-	answer, err := s.call(ctx, Call{Method: "initialize", Room: room, Params: map[string]any{
+func (s *Session) greet(ctx context.Context, reserve Reserve) (agreed agreement, _ error) {
+	answer, err := s.call(ctx, Call{Method: "initialize", Reserve: reserve, Params: map[string]any{
 		"protocolVersion": sessionRevision, "capabilities": struct{}{},
 		"clientInfo": mcp.Implementation{Name: "sandbox-gateway", Version: version.Version},
 	}}, nil)
@@ -136,12 +136,12 @@ func (s *Session) greet(ctx context.Context, room Room) (agreed agreement, _ err
 	return agreed, err
 }
 
-func (s *Session) initialize(ctx context.Context, room Room) error {
+func (s *Session) initialize(ctx context.Context, reserve Reserve) error {
 	s.pace.called()
-	agreed, err := s.greet(ctx, room)
+	agreed, err := s.greet(ctx, reserve)
 	if _, refused := errors.AsType[*jsonrpc.Error](err); s.stream == nil && (refused || agreed.ProtocolVersion >= statelessRevision) {
 		s.id, s.revision = "", statelessRevision
-		answer, err := s.Call(ctx, Call{Method: "server/discover", Room: room})
+		answer, err := s.Call(ctx, Call{Method: "server/discover", Reserve: reserve})
 		_ = json.Unmarshal(answer, &agreed) // only the instructions are read
 		s.setInstructions(agreed.Instructions)
 		return err
@@ -177,7 +177,7 @@ func (s *Session) Lost() bool { return s.ctx.Err() != nil }
 func (s *Session) Call(ctx context.Context, call Call) (json.RawMessage, error) {
 	s.pace.called()
 	if call.Method == "tools/list" && s.instructions.Load() == nil {
-		agreed, err := s.greet(ctx, call.Room)
+		agreed, err := s.greet(ctx, call.Reserve)
 		if err != nil {
 			return nil, err
 		}
@@ -250,9 +250,9 @@ func (s *Session) exchange(ctx context.Context, request *message, call Call) (js
 		s.id = fmt.Sprintf("%.*s", maxName, answer.Header.Get(mcpserver.SessionHeader))
 	}
 	if !isEventStream(answer) {
-		return s.await(call, func() (*message, error) { return onlyMessage(answer, call.Room) })
+		return s.await(call, func() (*message, error) { return onlyMessage(answer, call.Reserve) })
 	}
-	stream := &resumable{session: s, body: answer.Body, events: newEvents(answer.Body, call.Room)}
+	stream := &resumable{session: s, body: answer.Body, events: newEvents(answer.Body, call.Reserve)}
 	defer func() { _ = stream.body.Close() }()
 	result, err := s.await(call, func() (*message, error) { return stream.message(ctx) })
 	if err == nil && stream.body == answer.Body { // The connection serves again only if its stream is read to the end.

@@ -22,7 +22,7 @@ type sharedStream struct {
 type listener struct {
 	messages chan *message
 	gone     chan struct{}
-	room     Room
+	reserve  Reserve
 }
 
 // openStream asks for the stream, whose first event says where requests are posted.
@@ -36,7 +36,7 @@ func (s *Session) openStream(ctx context.Context) error {
 	}
 	from := newEvents(answer.Body, func(size int) error {
 		stream.large.Store(int64(size))
-		return stream.room(size)
+		return stream.reserve(size)
 	})
 	data, err := from.next("endpoint")
 	if err != nil {
@@ -83,15 +83,15 @@ func (s *Session) answerPings() {
 
 var errUnasked = errors.New("the sandbox sent a large message that no call is waiting for")
 
-// room charges a large message to one of the calls that wait, because nothing says yet whose it is.
-func (s *sharedStream) room(size int) error {
-	payer, room := "", Room(func(int) error { return errUnasked })
+// reserve charges a large message to one of the calls that wait, because nothing says yet whose it is.
+func (s *sharedStream) reserve(size int) error {
+	payer, reserve := "", Reserve(func(int) error { return errUnasked })
 	for id, waiting := range s.waiting.Range {
 		if id.(string) > payer {
-			payer, room = id.(string), waiting.(*listener).room
+			payer, reserve = id.(string), waiting.(*listener).reserve
 		}
 	}
-	return room(size)
+	return reserve(size)
 }
 
 // leave ends a call's wait. Half a large message is not kept unless another call pays for it.
@@ -99,7 +99,7 @@ func (s *Session) leave(id string, l *listener) {
 	s.stream.waiting.Delete(id)
 	close(l.gone)
 	if size := s.stream.large.Load(); size > 0 {
-		if err := s.stream.room(int(size)); err != nil {
+		if err := s.stream.reserve(int(size)); err != nil {
 			s.end(err)
 		}
 	}
@@ -130,7 +130,7 @@ func (s *Session) deliver(from *events) error {
 
 // exchangeOnStream posts a request, and waits for its answer on the stream.
 func (s *Session) exchangeOnStream(ctx context.Context, request *message, call Call) (json.RawMessage, error) {
-	l := &listener{messages: make(chan *message), gone: make(chan struct{}), room: call.Room}
+	l := &listener{messages: make(chan *message), gone: make(chan struct{}), reserve: call.Reserve}
 	s.stream.waiting.Store(string(request.ID), l)
 	defer s.leave(string(request.ID), l)
 	if err := s.send(ctx, request); err != nil {

@@ -16,14 +16,14 @@ type Tool struct {
 }
 
 // Tool asks the server for a tool, and returns the zero value if that fails. It decodes one tool at a time, since the list is hostile.
-func (s *Session) Tool(ctx context.Context, room Room, name string) Tool {
+func (s *Session) Tool(ctx context.Context, reserve Reserve, name string) Tool {
 	params := map[string]any{}
 	for range maxToolPages {
 		var page struct {
 			Tools      json.RawMessage
 			NextCursor string
 		}
-		data, err := s.call(ctx, Call{Method: "tools/list", Params: params, Room: room}, nil)
+		data, err := s.call(ctx, Call{Method: "tools/list", Params: params, Reserve: reserve}, nil)
 		if err != nil || json.Unmarshal(data, &page) != nil {
 			break
 		}

@@ -68,7 +68,7 @@ func (r *Step) recordDiscard(ctx context.Context, s *v1alpha1.Sandbox, why *reus
 	// Without the runtime, there is no Event.
 	runtime, _ := setup.AgentRuntime(ctx, r.Host, client.ObjectKey{Namespace: s.Namespace, Name: s.RuntimeName()})
 	pod := &corev1.ObjectReference{APIVersion: "v1", Kind: "Pod", Namespace: s.Namespace, Name: s.Status.PodName}
-	r.Events.Tell(setup.Event{
+	r.Events.Record(setup.Event{
 		Regarding: setup.RuntimeRef(runtime), Related: pod, Type: corev1.EventTypeNormal,
 		Reason: reuse.EventDiscarded, Action: setup.ActionDelete,
 		Note: fmt.Sprintf("pod %s was not reused (%s): %s", s.Status.PodName, why.Reason, why.Message),

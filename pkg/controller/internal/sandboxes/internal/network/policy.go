@@ -79,7 +79,7 @@ func (r *Step) recordUpdated(s *v1alpha1.Sandbox, policy *networkingv1.NetworkPo
 	if !allowsEgress(s) {
 		return
 	}
-	r.Events.Tell(setup.Event{
+	r.Events.Record(setup.Event{
 		Regarding: setup.BoundClaimRef(s), Type: corev1.EventTypeNormal,
 		Reason: reasonEgressUpdated, Action: setup.ActionRepair,
 		Note: fmt.Sprintf("NetworkPolicy %s was updated, because a Service or a resolver that the sandbox may reach "+

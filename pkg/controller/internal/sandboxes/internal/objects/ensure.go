@@ -183,7 +183,7 @@ func RecordRepaired(c *setup.Clusters, s *v1alpha1.Sandbox, kind string, object 
 	if gvk, err := c.Host.GroupVersionKindFor(object); err == nil {
 		related.APIVersion = gvk.GroupVersion().String()
 	}
-	c.Events.Tell(setup.Event{
+	c.Events.Record(setup.Event{
 		Regarding: setup.BoundClaimRef(s), Related: related, Type: corev1.EventTypeWarning,
 		Reason: reasonRepaired, Action: setup.ActionRepair, Note: fmt.Sprintf("%s %s %s", kind, object.GetName(), what),
 	})

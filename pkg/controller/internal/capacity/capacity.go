@@ -1,5 +1,5 @@
 // Package capacity creates the Sandboxes of claims and of SandboxPools. It reconciles one AgentRuntime at a time, because they compete for the runtime's
-// places: it reads the runtime's claims, pools and Sandboxes, lets pkg/lifecycle decide, creates, binds and deletes Sandboxes, and writes the status of
+// capacity: it reads the runtime's claims, pools and Sandboxes, lets pkg/lifecycle decide, creates, binds and deletes Sandboxes, and writes the status of
 // claims and pools. It does not decide itself, and writes nothing to the host cluster but a workspace volume that is missing.
 //
 // It needs no lock and remembers no decision. The leader runs only one reconcile of a runtime at a time, which reads what earlier ones wrote.
@@ -69,10 +69,10 @@ var _ reconcile.Reconciler = &Reconciler{}
 type pass struct {
 	scheduling.Decision
 	runtime *omniav1alpha1.AgentRuntime // nil if there is none
-	surplus []*v1alpha1.SandboxClaim    // Failed and sleeping claims to delete
+	surplus []*v1alpha1.SandboxClaim    // Failed and suspended claims to delete
 	// requeueAfter is the delay of a requeue for a pool; zero if there is no need.
 	requeueAfter time.Duration
-	// waited says that a claim waited for a place already before this reconcile.
+	// waited says that a claim waited for capacity already before this reconcile.
 	waited bool
 	// firstWaiter records one Event for all claims that begin to wait.
 	firstWaiter sync.Once
@@ -157,27 +157,27 @@ func recheckIfWaiting(decisions []scheduling.Placement) time.Duration {
 	return 0
 }
 
-// decide lets pkg/lifecycle decide which claims of the runtime get a Sandbox, and which Sandboxes stand free.
+// decide lets pkg/lifecycle decide which claims of the runtime get a Sandbox, and which Sandboxes are kept free.
 func (r *Reconciler) decide(ctx context.Context, key types.NamespacedName) (*pass, error) {
-	places, requeueAfter, err := r.gather(ctx, key)
+	capacity, requeueAfter, err := r.gather(ctx, key)
 	if err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(places.Claims, format1.NeedsMigration) {
-		// Such a claim gets no Sandbox before it has its final name, and no later claim may take its place meanwhile.
+	if slices.ContainsFunc(capacity.Claims, format1.NeedsMigration) {
+		// Such a claim gets no Sandbox before it has its final name, and no later claim may take its capacity meanwhile.
 		return &pass{requeueAfter: setup.Soon}, nil
 	}
 	p := &pass{
-		Decision:     places.Decide(),
-		runtime:      places.Runtime,
-		surplus:      places.Surplus(),
-		waited:       slices.ContainsFunc(places.Claims, lifecycle.WaitsForCapacity),
+		Decision:     capacity.Decide(),
+		runtime:      capacity.Runtime,
+		surplus:      capacity.Surplus(),
+		waited:       slices.ContainsFunc(capacity.Claims, lifecycle.WaitsForCapacity),
 		requeueAfter: requeueAfter,
 	}
 	if p.CreateVolume != nil {
 		// Deciding again spares the claims a status that says that they wait for a volume which exists by now.
-		places.Storage = lookup.CreateVolume(ctx, r.Clusters, p.CreateVolume)
-		p.Decision = places.Decide()
+		capacity.Storage = lookup.CreateVolume(ctx, r.Clusters, p.CreateVolume)
+		p.Decision = capacity.Decide()
 	}
 	return p, nil
 }
@@ -243,7 +243,7 @@ func (r *Reconciler) apply(ctx context.Context, p *pass, decided *scheduling.Pla
 		return r.wake(ctx, p, decided.Sandbox)
 	case lifecycle.WaitsForCapacity(claim) && !p.waited:
 		p.firstWaiter.Do(func() {
-			r.Events.Tell(setup.Event{
+			r.Events.Record(setup.Event{
 				Regarding: setup.RuntimeRef(p.runtime), Related: setup.Ref(claim), Type: corev1.EventTypeWarning,
 				Reason: decided.Verdict.Reason, Action: setup.ActionReconcile, Note: decided.Verdict.Message,
 			})

@@ -33,8 +33,8 @@ func (w *world) asksFor(name string) {
 }
 
 // holdersOf lets the controller give out this many places, and returns the claims whose Sandboxes are to run.
-func (w *world) holdersOf(places int32) (claims []string) {
-	w.changeRuntime(func(s *omniav1alpha1.AgentRuntimeSandbox) { s.MaxConcurrent = &places })
+func (w *world) holdersOf(capacity int32) (claims []string) {
+	w.changeRuntime(func(s *omniav1alpha1.AgentRuntimeSandbox) { s.MaxConcurrent = &capacity })
 	w.Settle(w.r, setuptest.RuntimeName)
 	var all v1alpha1.SandboxList
 	require.NoError(w, w.Own.Live.List(w.Context(), &all))
@@ -95,7 +95,7 @@ func TestWake_SandboxesWereDisabled_TheClaimSleepsAgain(t *testing.T) {
 
 func TestSleepers_OneTooMany_NoneIsDeleted(t *testing.T) {
 	w := newWorld(t)
-	for i := range lifecycle.MaxAsleep {
+	for i := range lifecycle.MaxSuspended {
 		w.sleeper(fmt.Sprint("a", i), 1)
 	}
 	w.sleeper("oldest", 0)

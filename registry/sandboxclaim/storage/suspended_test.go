@@ -16,13 +16,13 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/scheduling"
 )
 
-// sleeps does what the controller does to an idle claim whose class has suspendIdle.
+// is suspended does what the controller does to an idle claim whose class has suspendIdle.
 func (w *world) sleeps(name string) {
 	w.set(name, func(s *sandbox.SandboxClaimStatus) { s.Wait, s.Addresses = nil, nil })
 	w.becomes(name, sandbox.PhasePending, v1alpha1.ReasonSuspended, "")
 }
 
-func sleepingWorld(t *testing.T) *world {
+func suspendingWorld(t *testing.T) *world {
 	w := newWorld(t, 10)
 	w.hold("s", "project/default")
 	w.sleeps(w.runs(projectClaim))
@@ -31,7 +31,7 @@ func sleepingWorld(t *testing.T) *world {
 }
 
 func TestAcquire_OfASleeper_WakesItOnce_AndCancelsItsRelease(t *testing.T) {
-	w := sleepingWorld(t)
+	w := suspendingWorld(t)
 	w.set(projectClaim, func(s *sandbox.SandboxClaimStatus) { s.ReleaseAt = s.LastUsedAt })
 	asked := w.clock.Now()
 	for range 2 {
@@ -60,7 +60,7 @@ func TestAcquire_SuspendedRightAfterItWasReadAsBound_WakesIt(t *testing.T) {
 }
 
 func TestAcquire_ItsClaimSleepsAgain_AnswersAtOnce(t *testing.T) {
-	w := sleepingWorld(t)
+	w := suspendingWorld(t)
 	out := w.waiting(w.agent(), acquireOf("s", "project/default", 25))
 	w.sleeps(projectClaim)
 	got, err := w.result(out)
@@ -69,7 +69,7 @@ func TestAcquire_ItsClaimSleepsAgain_AnswersAtOnce(t *testing.T) {
 }
 
 func TestAcquire_HangsUpWhileItsSleeperIsQueued_TheClaimStays(t *testing.T) {
-	w := sleepingWorld(t)
+	w := suspendingWorld(t)
 	ctx, hangUp := context.WithCancel(w.agent())
 	out := w.waiting(ctx, acquireOf("s", "project/default", 25))
 	w.becomes(projectClaim, sandbox.PhaseQueued, v1alpha1.ReasonCeilingReached, "")
@@ -80,7 +80,7 @@ func TestAcquire_HangsUpWhileItsSleeperIsQueued_TheClaimStays(t *testing.T) {
 }
 
 func TestAcquire_TooManyWaitToWake_IsRefused(t *testing.T) {
-	w := sleepingWorld(t)
+	w := suspendingWorld(t)
 	other := w.get(projectClaim).DeepCopy()
 	other.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonResuming}}
 	for i := range scheduling.MaxWaiting(nil) {
@@ -92,7 +92,7 @@ func TestAcquire_TooManyWaitToWake_IsRefused(t *testing.T) {
 }
 
 func TestSleeper_IsNotWokenByTouchSyncOrDryRun(t *testing.T) {
-	w := sleepingWorld(t)
+	w := suspendingWorld(t)
 	before := w.get(projectClaim)
 	_, err := w.touch(w.agent(), projectClaim, "")
 	refused{409, "Conflict", "suspended: acquire again"}.require(t, err)
@@ -125,7 +125,7 @@ func TestResume_AwaitsACaller_UntilOneIsGivenTheSandbox(t *testing.T) {
 			return acquire(w, func(s *sandbox.SandboxAcquireSpec) { s.MustExist, s.UsedAt = true, &metav1.MicroTime{Time: began} })
 		}, false},
 	} {
-		w := sleepingWorld(t)
+		w := suspendingWorld(t)
 		require.NoError(t, acquire(w, plainly))
 		require.NoError(t, tt.call(w))
 		require.True(t, w.get(projectClaim).Status.AwaitingCaller, "%s before it is Bound", name)

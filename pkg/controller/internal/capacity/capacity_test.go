@@ -184,7 +184,7 @@ func TestPass_TheSandboxIsRefused_TheClaimSaysWhy_AndItIsTriedAgain(t *testing.T
 		assert.Equal(t, v1alpha1.PhasePending, w.status("a").Phase)
 		assert.Contains(t, v1alpha1.ReadyCondition(w.status("a").Conditions).Message, "not on a Friday")
 	}
-	assert.Len(t, w.Told(), 1)
+	assert.Len(t, w.Recorded(), 1)
 	clear(w.Fails)
 	_, after, err := w.pass()
 	require.NoError(t, err)
@@ -264,7 +264,7 @@ func TestPass_NoPlaceLeft_EachClaimIsToldOnce_AndTheirRuntimeOnceForAll(t *testi
 		require.NoError(t, err)
 		assert.Equal(t, setup.Recheck, after)
 	}
-	told := w.Told()
+	told := w.Recorded()
 	slices.Sort(told)
 	require.Len(t, told, 3)
 	assert.Contains(t, told[0], "Normal CeilingReached")
@@ -316,10 +316,10 @@ func TestAffectsPlaces(t *testing.T) {
 	before, after := setuptest.Sandbox(setuptest.Claim("a")), setuptest.Sandbox(setuptest.Claim("a"))
 	update := event.TypedUpdateEvent[*v1alpha1.Sandbox]{ObjectOld: before, ObjectNew: after}
 	after.DeletionTimestamp = &metav1.Time{}
-	assert.False(t, affectsPlaces().Update(update), "it keeps its place until its pod no longer exists")
+	assert.False(t, affectsCapacity().Update(update), "it keeps its place until its pod no longer exists")
 	after.UID = "other"
-	assert.True(t, affectsPlaces().Update(update))
-	assert.True(t, affectsPlaces().Delete(event.TypedDeleteEvent[*v1alpha1.Sandbox]{Object: after}))
+	assert.True(t, affectsCapacity().Update(update))
+	assert.True(t, affectsCapacity().Delete(event.TypedDeleteEvent[*v1alpha1.Sandbox]{Object: after}))
 }
 
 func TestPass_AClaimAwaitsItsMigration_NoOtherTakesItsPlace(t *testing.T) {

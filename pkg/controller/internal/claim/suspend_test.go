@@ -28,15 +28,15 @@ func (w *world) suspendsIdle() *world {
 	return w
 }
 
-// sleepingWorld has a claim that was just suspended, after its work was promoted.
-func sleepingWorld(t *testing.T) *world {
+// suspendingWorld has a claim that was just suspended, after its work was promoted.
+func suspendingWorld(t *testing.T) *world {
 	t.Helper()
 	w := workingWorld(t).suspendsIdle()
 	w.wait()
-	require.False(t, w.sleeps())
+	require.False(t, w.suspends())
 	require.Equal(t, v1alpha1.PhaseBound, w.status().Phase, "its work is promoted first")
 	w.endPromotion(v1alpha1.PromotionCompleted)
-	require.True(t, w.sleeps())
+	require.True(t, w.suspends())
 	w.reports(v1alpha1.SandboxSuspended, v1alpha1.ReasonSuspended)
 	return w
 }
@@ -46,14 +46,14 @@ func (w *world) sandboxSuspends() bool {
 	return w.Read(w.sandbox, s) && s.Suspends()
 }
 
-// sleeps lets the controller act, and says whether the claim and its Sandbox are suspended.
-func (w *world) sleeps() bool {
+// is suspended lets the controller act, and says whether the claim and its Sandbox are suspended.
+func (w *world) suspends() bool {
 	w.Helper()
 	w.Settle(w.r, "a")
 	return w.status().Phase == v1alpha1.PhasePending && w.ready().Reason == v1alpha1.ReasonSuspended && w.sandboxSuspends()
 }
 
-// woken does what acquire and controller/places do to a sleeping claim.
+// woken does what acquire and the capacity controller do to a suspended claim.
 func (w *world) woken(phase v1alpha1.Phase, reason string, leaseSeconds int32) {
 	w.change(func(c *v1alpha1.SandboxClaim) {
 		require.True(w, lifecycle.Wake(c, w.Now.Now()))
@@ -75,13 +75,13 @@ func TestSleepingClaim_EndsOnlyByItsReleaseOrTheRetention(t *testing.T) {
 		"the store was restored": {func(w *world) { w.r.StoreSince = w.Now.Now().Add(time.Hour) }, retention + time.Hour},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := sleepingWorld(t)
+			w := suspendingWorld(t)
 			assert.Empty(t, w.status().Addresses)
-			assert.Regexp(t, "^Normal Suspended .*the next acquire resumes it", w.Told()[0])
+			assert.Regexp(t, "^Normal Suspended .*the next acquire resumes it", w.Recorded()[0])
 			tt.change(w)
 			require.Equal(t, tt.after, w.Settle(w.r, "a").RequeueAfter)
 			w.Now.Step(tt.after - time.Second)
-			require.True(t, w.sleeps())
+			require.True(t, w.suspends())
 			w.wait()
 			w.wait()
 			assert.Len(t, w.Versions(), 2, "a process may have written after the first promotion")
@@ -120,7 +120,7 @@ func TestSuspension_TheCacheLacksTheSandbox_TheClaimIsNotDeleted(t *testing.T) {
 }
 
 func TestWake_TheCacheStillHasTheClaimAsleep_ItIsBoundAllTheSame(t *testing.T) {
-	w := sleepingWorld(t)
+	w := suspendingWorld(t)
 	w.Lags["SandboxClaim a"] = w.change(func(*v1alpha1.SandboxClaim) {})
 	w.woken(v1alpha1.PhasePending, v1alpha1.ReasonCreating, 35)
 	w.Settle(w.r, "a")
@@ -142,13 +142,13 @@ func TestWake_DoesNotSucceed_TheClaimSleepsAgain(t *testing.T) {
 		"did not become ready": {v1alpha1.PhasePending, v1alpha1.ReasonCreating, 35, 2},
 	} {
 		t.Run(why, func(t *testing.T) {
-			w := sleepingWorld(t)
+			w := suspendingWorld(t)
 			w.woken(tt.phase, tt.reason, tt.lease)
 			for range tt.promotions {
 				w.wait()
 				require.Equal(t, tt.reason, w.ready().Reason)
 			}
-			assert.True(t, w.sleeps())
+			assert.True(t, w.suspends())
 			assert.Contains(t, w.ready().Message, why)
 			assert.Len(t, w.Versions(), tt.promotions)
 		})
@@ -162,7 +162,7 @@ func TestSuspendIdle_NeverBound_FailsLikeAnyOther(t *testing.T) {
 }
 
 func TestSleepingClaim_ItsSandboxIsDeleted_HasTheWholeTimeForAnother(t *testing.T) {
-	w := sleepingWorld(t)
+	w := suspendingWorld(t)
 	w.Now.Step(retention / 2)
 	w.Delete(w.sandbox, &v1alpha1.Sandbox{})
 	assert.Equal(t, idle, w.Settle(w.r, "a").RequeueAfter)

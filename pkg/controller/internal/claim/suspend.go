@@ -21,7 +21,7 @@ func (r *Reconciler) due(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, grou
 		expiry, after := group.Expire(claim, s, runtime, r.Clock.Now())
 		return expiry, setup.Soonest(leaseEnds, after)
 	}
-	sleep := lifecycle.Sleep{Sandbox: s, Abandoned: abandoned, Retention: r.retention()}
+	sleep := lifecycle.SuspensionPolicy{Sandbox: s, Abandoned: abandoned, Retention: r.retention()}
 	expiry, after := sleep.Expire(claim, runtime, r.Clock.Now())
 	return expiry, setup.Soonest(leaseEnds, after)
 }
@@ -30,7 +30,7 @@ func (r *Reconciler) retention() lifecycle.Retention {
 	return lifecycle.Retention{Duration: r.Workspaces.RetentionOfSuspensions(), StoreSince: r.StoreSince}
 }
 
-// suspend suspends the Sandbox of a claim that has begun to sleep. It reads the claim live, after the Sandbox was read: the claim may have been woken
+// suspend suspends the Sandbox of a claim that is being suspended. It reads the claim live, after the Sandbox was read: the claim may have been woken
 // since the cache saw it.
 func (r *Reconciler) suspend(ctx context.Context, cached *v1alpha1.SandboxClaim, before *v1alpha1.Sandbox) error {
 	if before == nil || before.Suspends() || !lifecycle.WantsNoPod(cached) {

@@ -10,7 +10,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
-// wake sets a Sandbox at rest to run, unless it has changed since it was read. From then on it holds a place.
+// wake sets a Sandbox at rest to run, unless it has changed since it was read. From then on it holds capacity.
 func (r *Reconciler) wake(ctx context.Context, p *pass, before *v1alpha1.Sandbox) error {
 	s := before.DeepCopy()
 	s.Spec.OperatingMode = v1alpha1.OperatingRunning
