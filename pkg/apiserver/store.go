@@ -15,7 +15,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/server/storeguard"
 )
 
-// StoreOptions configure the check that etcd still holds the server's store (pkg/storeguard).
+// StoreOptions configure the check that etcd still holds the server's store (internal/server/storeguard).
 type StoreOptions struct {
 	AcceptNew bool
 	// Interval is the time between two checks. It has no flag, because the server's documentation promises it: a loss within one interval

@@ -10,7 +10,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
 
-// Exchange is the client's part of a push or a pull, in the format of pkg/transfer. Each function is called at most
+// Exchange is the client's part of a push or a pull, in the format of internal/protocol/transfer. Each function is called at most
 // once.
 type Exchange struct {
 	Send    func(io.Writer) error

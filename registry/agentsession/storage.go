@@ -55,7 +55,7 @@ type REST struct {
 	Activity, Result *ActionREST
 
 	config Config
-	joined *genericregistry.Store // for creates under conditions (registry/txn)
+	joined *genericregistry.Store // for creates under conditions (internal/server/txn)
 	space  space
 }
 

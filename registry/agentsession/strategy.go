@@ -131,7 +131,7 @@ func getAttrs(obj runtime.Object) (labels.Set, fields.Set, error) {
 	}, &s.ObjectMeta, true), nil
 }
 
-// versioned converts a session for pkg/agentsession. The two share their memory.
+// versioned converts a session for internal/decision/agentsession. The two share their memory.
 func versioned(obj runtime.Object) *v1alpha1.AgentSession {
 	return restutil.Convert(obj.(*sandbox.AgentSession), v1alpha1.Convert_sandbox_AgentSession_To_v1alpha1_AgentSession)
 }

@@ -1,6 +1,6 @@
 // Package governance is the registry of the kinds that only state rules. Agents, TrustTiers, SovereigntyPolicies and
-// AgentRevocations govern AgentSessions, and pkg/agentsession applies them. SandboxProjects govern promotions, and
-// pkg/lifecycle applies them.
+// AgentRevocations govern AgentSessions, and internal/decision/agentsession applies them. SandboxProjects govern promotions, and
+// internal/decision/lifecycle applies them.
 package governance
 
 import (

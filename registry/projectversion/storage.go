@@ -1,5 +1,5 @@
 // Package projectversion is the registry of ProjectVersions, with the subresources that start a promotion and relay
-// its diff or files. It never opens a file: the pods of pkg/controller/workspace do that.
+// its diff or files. It never opens a file: the pods of pkg/controller/internal/workspace do that.
 package projectversion
 
 import (

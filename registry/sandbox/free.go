@@ -115,7 +115,7 @@ func (f *Free) Bind(ctx context.Context, box *v1alpha1.Sandbox, to sandbox.Claim
 	return err
 }
 
-// versioned converts a Sandbox for pkg/lifecycle. The two share their memory.
+// versioned converts a Sandbox for internal/decision/lifecycle. The two share their memory.
 func versioned(box *sandbox.Sandbox) *v1alpha1.Sandbox {
 	return restutil.Convert(box, v1alpha1.Convert_sandbox_Sandbox_To_v1alpha1_Sandbox)
 }

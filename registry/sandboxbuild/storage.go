@@ -1,5 +1,5 @@
 // Package sandboxbuild is the registry of SandboxBuilds, with the subresources that start one, report its progress and
-// receive its files. pkg/controller/builds runs them.
+// receive its files. pkg/controller/internal/builds runs them.
 package sandboxbuild
 
 import (

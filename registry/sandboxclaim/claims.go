@@ -35,7 +35,7 @@ const fieldManagerName = "sandbox-apiserver"
 // admission and managed fields.
 type Store struct {
 	Main, Status *genericregistry.Store
-	Joined       *genericregistry.Store // Main, for writes under conditions (registry/txn)
+	Joined       *genericregistry.Store // Main, for writes under conditions (internal/server/txn)
 	Callers      *callers.Checker
 	Waiters      *Waiters
 	Clock        clock.Clock

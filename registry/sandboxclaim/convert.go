@@ -6,7 +6,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
-// Versioned converts a claim for pkg/lifecycle. The two share their memory.
+// Versioned converts a claim for internal/decision/lifecycle. The two share their memory.
 func Versioned(claim *sandbox.SandboxClaim) *v1alpha1.SandboxClaim {
 	return restutil.Convert(claim, v1alpha1.Convert_sandbox_SandboxClaim_To_v1alpha1_SandboxClaim)
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
 )
 
-// Migrate converts a claim of format 1 (pkg/lifecycle/format1.go), and returns the claim that its handle has afterwards. The claim keeps its
+// Migrate converts a claim of format 1 (internal/decision/lifecycle/format1/format1.go), and returns the claim that its handle has afterwards. The claim keeps its
 // UID, its spec and its age. Migrate returns a conflict if the claim no longer has this resourceVersion.
 //
 // Only the leader may call it. While a server of format 1 leads, it deletes the Deployment of any claim that it does not find.

@@ -1,5 +1,5 @@
 // Package sandboxsnapshot is the registry of SandboxSnapshots, with the subresources that take, search and remove them.
-// pkg/controller/snapshots has their archives written and deleted.
+// pkg/controller/internal/snapshots has their archives written and deleted.
 package sandboxsnapshot
 
 import (

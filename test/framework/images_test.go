@@ -10,7 +10,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/egress/trust"
 )
 
-// hack/image repeats these names, so that the release tool does not depend on what pkg/egress/trust imports.
+// hack/image repeats these names, so that the release tool does not depend on what internal/protocol/egress/trust imports.
 func TestToolsImage_LinksToWhatTheToolServerWrites(t *testing.T) {
 	want := map[string]string{}
 	for _, file := range trust.Files() {

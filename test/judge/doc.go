@@ -4,6 +4,6 @@
 // their pods from the host cluster.
 //
 // It refuses to know how the calls came about: what needs that is checked by whoever makes them, test/property and
-// test/chaos, in Changed and Gone. And it asks nothing of pkg/lifecycle: else it would check that the rules are what they
+// test/chaos, in Changed and Gone. And it asks nothing of internal/decision/lifecycle: else it would check that the rules are what they
 // are.
 package judge

@@ -34,7 +34,7 @@ var (
 
 // unseen are values that a server which is well does not tell, with where they come from.
 var unseen = map[string]string{
-	`sandbox_omnia_acquire_duration_seconds_count{outcome="error"}`: "registry/internal/claims/acquire: outcomeError",
+	`sandbox_omnia_acquire_duration_seconds_count{outcome="error"}`: "registry/sandboxclaim/internal/acquire: outcomeError",
 	`apiserver_request_total{code="5.."}`:                           "HTTP",
 	`rest_client_requests_total{code="5..|429|<error>"}`:            "HTTP, and client-go for what is not answered",
 }

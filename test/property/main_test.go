@@ -3,7 +3,7 @@
 // servers run inside the test's own process, because the test sets their clock. Individual cases are left to each
 // package's own tests.
 //
-// What it checks is written down anew here, naively, and asks nothing of pkg/lifecycle: else it would check that the
+// What it checks is written down anew here, naively, and asks nothing of internal/decision/lifecycle: else it would check that the
 // rules are what they are.
 package property
 

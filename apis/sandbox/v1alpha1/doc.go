@@ -9,7 +9,7 @@
 // +groupGoName=Sandbox
 
 // Package v1alpha1 is the served version of the sandbox.omnia group: its types, their defaults, and the constants that clients compare
-// against. What the server does with them is decided in pkg/lifecycle.
+// against. What the server does with them is decided in internal/decision/lifecycle.
 //
 // The +k8s tags define the valid lengths, counts, enumerations, formats and unique keys. Everything else is checked in
 // ../validation. That includes required fields, so that the error can say what to set them to, which is why validation-gen's

@@ -19,7 +19,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/transfer"
 )
 
-// checkout is a person's folder. The tests in pkg/files connect one to a real project.
+// checkout is a person's folder. The tests in pkg/workspace connect one to a real project.
 type checkout struct {
 	*testing.T
 	directory string

@@ -30,7 +30,7 @@ const (
 	enforceLabel = "pod-security.kubernetes.io/enforce"
 	allowLabel   = v1alpha1.LabelFullRoot + "=" + v1alpha1.FullRootAllowed
 
-	// fullRootCapabilities is not taken from pkg/hostobjects, so that a change there fails the test.
+	// fullRootCapabilities is not taken from internal/decision/hostobjects, so that a change there fails the test.
 	fullRootCapabilities = 1<<unix.CAP_AUDIT_WRITE | 1<<unix.CAP_CHOWN | 1<<unix.CAP_DAC_OVERRIDE | 1<<unix.CAP_FOWNER |
 		1<<unix.CAP_FSETID | 1<<unix.CAP_KILL | 1<<unix.CAP_NET_BIND_SERVICE | 1<<unix.CAP_SETFCAP | 1<<unix.CAP_SETGID |
 		1<<unix.CAP_SETPCAP | 1<<unix.CAP_SETUID | 1<<unix.CAP_SYS_CHROOT

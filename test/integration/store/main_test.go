@@ -1,6 +1,6 @@
 // Package store tests what becomes of servers and sandboxes when the store is lost, set back or another's: servers on a part
 // of the cluster's etcd that the test takes from under them, before a real aggregator and garbage collector. Each test
-// starts and ends servers of its own. It refuses to look at how a store is told from another, which are pkg/storeguard's tests.
+// starts and ends servers of its own. It refuses to look at how a store is told from another, which are internal/server/storeguard's tests.
 package store
 
 import (

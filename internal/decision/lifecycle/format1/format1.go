@@ -12,7 +12,7 @@ import (
 )
 
 // The first format of stored data named claims by another hash, and ran each sandbox in a Deployment that was named after its claim.
-// registry/internal/claims/migrate.go converts such claims. The constants describe that format, and must not
+// registry/sandboxclaim/migrate.go converts such claims. The constants describe that format, and must not
 // follow today's.
 const (
 	format1Digits     = 13

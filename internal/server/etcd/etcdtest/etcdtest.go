@@ -1,4 +1,4 @@
-// Package etcdtest runs one real etcd for the tests of a package, inside their process. A test that stops an etcd or breaks it uses pkg/etcd instead.
+// Package etcdtest runs one real etcd for the tests of a package, inside their process. A test that stops an etcd or breaks it uses internal/server/etcd instead.
 package etcdtest
 
 import (

@@ -1,4 +1,4 @@
-// Package agentsessions carries out what pkg/agentsession decides. It admits the sessions of one Agent at a time (queue.go). Then it follows each by itself:
+// Package agentsessions carries out what internal/decision/agentsession decides. It admits the sessions of one Agent at a time (queue.go). Then it follows each by itself:
 // it starts it (start.go), gives it credentials (credentials.go), and cleans up after it (cleanup.go). It never writes a pod: controller/sandboxes does.
 package agentsessions
 

@@ -22,7 +22,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/pkg/controller/internal/lookup"
 )
 
-// addAgentPools adds the controller of the pools of Agents. They compete with nothing, because their Sandboxes take no capacity. controller/agentsession binds
+// addAgentPools adds the controller of the pools of Agents. They compete with nothing, because their Sandboxes take no capacity. The controller of sessions binds
 // them.
 func (r *Reconciler) addAgentPools() error {
 	own, ofAgent := r.Own.Cache, func(_ context.Context, object client.Object) []reconcile.Request {

@@ -1,5 +1,5 @@
 // Package capacity creates the Sandboxes of claims and of SandboxPools. It reconciles one AgentRuntime at a time, because they compete for the runtime's
-// capacity: it reads the runtime's claims, pools and Sandboxes, lets pkg/lifecycle decide, creates, binds and deletes Sandboxes, and writes the status of
+// capacity: it reads the runtime's claims, pools and Sandboxes, lets internal/decision/lifecycle decide, creates, binds and deletes Sandboxes, and writes the status of
 // claims and pools. It does not decide itself, and writes nothing to the host cluster but a workspace volume that is missing.
 //
 // It needs no lock and remembers no decision. The leader runs only one reconcile of a runtime at a time, which reads what earlier ones wrote.
@@ -157,7 +157,7 @@ func recheckIfWaiting(decisions []scheduling.Placement) time.Duration {
 	return 0
 }
 
-// decide lets pkg/lifecycle decide which claims of the runtime get a Sandbox, and which Sandboxes are kept free.
+// decide lets internal/decision/lifecycle decide which claims of the runtime get a Sandbox, and which Sandboxes are kept free.
 func (r *Reconciler) decide(ctx context.Context, key types.NamespacedName) (*pass, error) {
 	capacity, requeueAfter, err := r.gather(ctx, key)
 	if err != nil {

@@ -1,5 +1,5 @@
 // Package claimstatus writes the status of a claim if it has changed, and records Events about the change. It does not decide what the status
-// is: pkg/lifecycle does.
+// is: internal/decision/lifecycle does.
 package claimstatus
 
 import (

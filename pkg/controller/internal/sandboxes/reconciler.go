@@ -1,5 +1,5 @@
 // Package sandboxes creates, repairs and deletes the objects of each Sandbox in the host cluster, and replaces a pod
-// that is lost. pkg/hostobjects builds the objects, and pkg/lifecycle decides in which phase the Sandbox is. The
+// that is lost. internal/decision/hostobjects builds the objects, and internal/decision/lifecycle decides in which phase the Sandbox is. The
 // package does not decide which claims get a Sandbox (the capacity controller does), and sends no write to a claim.
 //
 // steps.go lists the steps that keep a Sandbox running, in order. Each is a type in a package below internal, with its

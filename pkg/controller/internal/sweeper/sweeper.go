@@ -1,4 +1,4 @@
-// Package sweeper deletes the WorkspaceDirectories of sessions that no longer exist. pkg/lifecycle decides when that is certain enough. The package
+// Package sweeper deletes the WorkspaceDirectories of sessions that no longer exist. internal/decision/lifecycle decides when that is certain enough. The package
 // removes no file: controller/workspace does, once a record is deleted.
 package sweeper
 

@@ -1,6 +1,6 @@
 // Package workspace has the files of each namespace's workspace volume promoted (promotions.go, proposals.go), removed
 // (removal.go) and checked for links (links.go). It starts short-lived pods for that and reads their answers (pods.go).
-// pkg/lifecycle decides what is due. The package never mounts a volume or opens a file, because agents name those.
+// internal/decision/lifecycle decides what is due. The package never mounts a volume or opens a file, because agents name those.
 //
 // Every task may be run twice, so a new leader needs nothing but the objects. What is kept in memory only says when to try again.
 //

@@ -14,7 +14,7 @@ const tag = "kubectl-sandbox-work"
 // maxMessage is far above what the tool server sends at once. A sandbox can replace that server.
 const maxMessage = 4 << 20
 
-// message is the body of a request to the tool server's process service, which pkg/toolserver/front defines.
+// message is the body of a request to the tool server's process service, which pkg/toolserver/internal/front defines.
 type message map[string]any
 
 type response struct{ Event event }

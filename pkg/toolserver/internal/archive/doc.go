@@ -16,7 +16,7 @@
 //   - OMNIA.version is "1".
 //   - OMNIA.architecture is Go's name for the architecture, such as "amd64".
 //   - OMNIA.template is present only in a template and in the archives of its sandboxes. It is JSON with the fields
-//     user, workdir, env, start, ready, startEnv and built (see pkg/toolserver/template).
+//     user, workdir, env, start, ready, startEnv and built (see pkg/toolserver/internal/template).
 //
 // The changes to the root file system follow, and then each volume. A directory precedes its content, and names are
 // sorted by their bytes. A changed path comes with all directories above it, up to "./" or to its volume. Paths are
@@ -61,7 +61,7 @@
 //
 // # Taking and restoring
 //
-// pkg/toolserver/snapshot holds requests during the listing, while a snapshot is taken, and from the start of a restore
+// pkg/toolserver/internal/snapshot holds requests during the listing, while a snapshot is taken, and from the start of a restore
 // until one has completed. Only /healthz, /variables and requests for a build's progress are exempt. "sandbox-tools
 // exec" waits too.
 //
@@ -83,5 +83,5 @@
 // beside testdata/format-1.tar.zst, which must remain readable. Run the property test with more seeds than "make test"
 // does:
 //
-//	go test ./pkg/toolserver/archive -run TestRandomChanges -seed 1000 -rounds 200
+//	go test ./pkg/toolserver/internal/archive -run TestRandomChanges -seed 1000 -rounds 200
 package archive

@@ -11,7 +11,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim/internal/claimmetrics"
 )
 
-// FreeSandboxes has the free Sandboxes (registry/sandboxes.Free).
+// FreeSandboxes has the free Sandboxes (the Free of registry/sandbox).
 type FreeSandboxes interface {
 	Any(namespace, runtime, sandbox string) bool
 	Take(namespace string, want *v1alpha1.SandboxSpec) *v1alpha1.Sandbox

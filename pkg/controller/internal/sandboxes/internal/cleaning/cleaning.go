@@ -1,5 +1,5 @@
 // Package cleaning passes a reusable pod from one claim to the next, and opens each container of a guarded pod with a
-// signed order. internal/reuse decides what a pod needs next.
+// signed order. internal/decision/reuse decides what a pod needs next.
 package cleaning
 
 import (
