@@ -15,11 +15,11 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/tarshim"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/version"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/canary"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/tarshim"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/wrapper"
 )
 

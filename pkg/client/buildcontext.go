@@ -20,7 +20,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/apis/units"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/units"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 )
 

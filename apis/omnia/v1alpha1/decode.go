@@ -11,7 +11,7 @@ import (
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
-	"github.com/altairalabs/omnia-sandboxes/apis/units"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/units"
 )
 
 // Omnia's CRDs may accept values that these types cannot hold, and one object that fails to decode would fail the list of all namespaces. So

@@ -9,8 +9,8 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/apis/units"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/imageid"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/units"
 )
 
 // A snapshot is in no Sandbox's spec, so a free Sandbox with its image will do. The spec has the image's tag, and only a

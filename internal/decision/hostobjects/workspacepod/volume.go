@@ -11,9 +11,9 @@ import (
 
 	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/apis/units"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/units"
 )
 
 // WholeVolume is how sandbox-tools sees the workspace volume. No container of an agent has this mount.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/apis/units"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/units"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 )
 

@@ -8,8 +8,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	"github.com/altairalabs/omnia-sandboxes/apis/units"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/explain"
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/units"
 )
 
 // snapshotCells are what the row of a snapshot has in addition. The row's own name is the snapshot's ID, and its path

@@ -13,11 +13,11 @@ import (
 	"strconv"
 	"syscall"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/lib/tarshim"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/systemtrust"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/users"
-	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/tarshim"
 )
 
 const (
