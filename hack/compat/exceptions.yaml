@@ -6,3 +6,6 @@
 - reason: A sandbox whose suspension fails keeps its pod for its whole retention, so there is no time to set.
   changes:
     - "commands: sandbox-apiserver --suspension-retry-time: removed"
+- reason: A new class gets the current Python. Existing classes keep their image.
+  changes:
+    - 'commands: kubectl-sandbox init --image: changed from [takes a value, default "python:3.13-slim"] to [takes a value, default "python:3.15-slim"]'

@@ -60,7 +60,7 @@ func newRootCommand(f *cli.Factory, flags *genericclioptions.ConfigFlags) *cobra
 	root := &cobra.Command{
 		Use:   "kubectl-sandbox",
 		Short: "Create, use and troubleshoot sandboxes",
-		Example: "  kubectl sandbox init --image python:3.13-slim --apply\n" +
+		Example: "  kubectl sandbox init --image python:3.15-slim --apply\n" +
 			"  kubectl sandbox run -- python3 -c 'print(6*7)'",
 		Annotations:   map[string]string{cobra.CommandDisplayNameAnnotation: "kubectl sandbox"},
 		Version:       version.Version,

@@ -137,7 +137,7 @@ func validateImageName(image string, at *field.Path) field.ErrorList {
 		return field.ErrorList{field.Invalid(at, image, "may not begin or end with white space: drop it")}
 	}
 	if _, err := reference.ParseNormalizedNamed(image); err != nil { // as the kubelet does
-		return field.ErrorList{field.Invalid(at, image, err.Error()+": write a name such as python:3.13-slim")}
+		return field.ErrorList{field.Invalid(at, image, err.Error()+": write a name such as python:3.15-slim")}
 	}
 	return nil
 }

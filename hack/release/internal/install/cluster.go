@@ -49,7 +49,7 @@ func (o Options) validate() error {
 		return errors.New("PULL_USER is set without REGISTRY: set that too")
 	}
 	if _, err := reference.ParseNormalizedNamed(o.Image); o.Image != "" && err != nil {
-		return fmt.Errorf("IMAGE is %q: %w: write a name such as python:3.13-slim", o.Image, err)
+		return fmt.Errorf("IMAGE is %q: %w: write a name such as python:3.15-slim", o.Image, err)
 	}
 	return nil
 }

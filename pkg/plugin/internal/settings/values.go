@@ -14,7 +14,7 @@ import (
 // CheckImage validates the value of --image.
 func CheckImage(image string) error {
 	if _, err := reference.ParseNormalizedNamed(image); err != nil {
-		return fmt.Errorf("--image is %q: %w: write a name such as python:3.13-slim", image, err)
+		return fmt.Errorf("--image is %q: %w: write a name such as python:3.15-slim", image, err)
 	}
 	return nil
 }

@@ -44,7 +44,7 @@ func patternOf(shown string) string {
 func Follows(p actor.Person, page, prepare string, replacements ...string) {
 	text, err := os.ReadFile(filepath.Join(p.Root, "docs", page))
 	require.NoError(p.T, err)
-	replacements = append(replacements, "python:3.13-slim", framework.DebianImage, "python:3.13", framework.DebianImage)
+	replacements = append(replacements, "python:3.15-slim", framework.DebianImage, "python:3.15", framework.DebianImage)
 	steps := stepsOf(strings.NewReplacer(replacements...).Replace(string(text)))
 	require.NotEmpty(p.T, steps)
 

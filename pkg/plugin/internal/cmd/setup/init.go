@@ -150,7 +150,7 @@ func NewInitCommand(f *cli.Factory) *cobra.Command {
 			"  kubectl sandbox init >sandbox.yaml",
 		RunE: f.Connected(&o.cluster, o.run),
 	}
-	cmd.Flags().StringVar(&o.Image, "image", "python:3.13-slim", "The image of the sandboxes")
+	cmd.Flags().StringVar(&o.Image, "image", "python:3.15-slim", "The image of the sandboxes")
 	cmd.Flags().StringVar(&o.Name, "name", "my-agent",
 		"The name of the AgentRuntime, after which the other objects are named")
 	cmd.Flags().BoolVar(&o.Root, "root", false, "Run as root, in a user namespace and without capabilities")
