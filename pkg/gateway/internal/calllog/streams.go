@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"io"
 	"net/http"
 	"regexp"
@@ -105,32 +106,30 @@ func (e *Entry) NoteStatus(status int) {
 	}
 }
 
-// The beginnings of the messages that report a result.
-var (
-	processStart = regexp.MustCompile(`^\{"event":\{"start":\{.*"pid":(\d+)`)
-	processEnd   = regexp.MustCompile(`^\{"event":\{"end":\{"exitCode":(-?\d+)`)
-	// errorMessage matches the end of a Connect stream with an error, and an exception of code.
-	errorMessage = regexp.MustCompile(`^\{"(error|name)":`)
-)
+// errorMessage matches the end of a Connect stream with an error, and an exception of code.
+var errorMessage = regexp.MustCompile(`^\{"(error|name)":`)
 
 // NoteMessage adds the beginning of one message of a streamed answer. The rest could be output, and large.
 func (e *Entry) NoteMessage(head []byte) {
 	if errorMessage.Match(head) {
 		e.Result = Failed
 	}
-	if pid, found := numberIn(processStart, head); found {
-		e.setPID(pid)
+	// The head may end within a value, so it is read token by token and not as a processapi.Response.
+	tokens := jsontext.NewDecoder(bytes.NewBuffer(head))
+	for {
+		token, err := tokens.ReadToken()
+		if err != nil {
+			return
+		}
+		number, err := strconv.Atoi(token.String())
+		if token.Kind() != '0' || err != nil {
+			continue
+		}
+		switch tokens.StackPointer() {
+		case "/event/start/pid":
+			e.setPID(number)
+		case "/event/end/exitCode":
+			e.setExitCode(number)
+		}
 	}
-	if code, found := numberIn(processEnd, head); found {
-		e.setExitCode(code)
-	}
-}
-
-func numberIn(pattern *regexp.Regexp, head []byte) (int, bool) {
-	match := pattern.FindSubmatch(head)
-	if match == nil {
-		return 0, false
-	}
-	number, err := strconv.Atoi(string(match[1]))
-	return number, err == nil
 }

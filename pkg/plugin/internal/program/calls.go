@@ -6,6 +6,8 @@ import (
 	"net/http"
 
 	"connectrpc.com/connect"
+
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/processapi"
 )
 
 // tag identifies the program among the processes of its sandbox.
@@ -14,43 +16,22 @@ const tag = "kubectl-sandbox-work"
 // maxMessage is far above what the tool server sends at once. A sandbox can replace that server.
 const maxMessage = 4 << 20
 
-// message is the body of a request to the tool server's process service, which pkg/toolserver/internal/front defines.
-type message map[string]any
+type events = connect.ServerStreamForClient[processapi.Response]
 
-type response struct{ Event event }
-
-type event struct {
-	Start *struct{ Offset, Missed, Backlog int64 }
-	Data  struct{ Stdout, Stderr, PTY []byte }
-	End   *Exit
-}
-
-// Exit is how a program has ended.
-type Exit struct {
-	Code        int `json:"exitCode"`
-	OutOfMemory bool
-	// OutputMayBeMissing is true if a child of the program still had its output open.
-	OutputMayBeMissing bool
-	// Notice names the hosts that the sandbox was refused.
-	Notice string
-}
-
-type events = connect.ServerStreamForClient[response]
-
-func (p *Program) client(procedure string) *connect.Client[message, response] {
-	return connect.NewClient[message, response](&http.Client{Transport: p.ToolServer},
+func (p *Program) client(procedure string) *connect.Client[any, processapi.Response] {
+	return connect.NewClient[any, processapi.Response](&http.Client{Transport: p.ToolServer},
 		"http://sandbox/process.Process/"+procedure, connect.WithCodec(jsonCodec{}), connect.WithReadMaxBytes(maxMessage))
 }
 
 // call calls a unary procedure for the program.
-func (p *Program) call(ctx context.Context, procedure string, request message) error {
-	request["process"] = message{"tag": tag}
-	_, err := p.client(procedure).CallUnary(ctx, connect.NewRequest(&request))
+func (p *Program) call(ctx context.Context, procedure string, request processapi.Request) error {
+	request.Process.Tag = tag
+	_, err := p.client(procedure).CallUnary(ctx, connect.NewRequest(new(any(request))))
 	return err
 }
 
 // open opens a stream, and receives its start event. The stream lasts until ctx ends.
-func (p *Program) open(ctx context.Context, procedure string, request message) (*events, error) {
+func (p *Program) open(ctx context.Context, procedure string, request any) (*events, error) {
 	stream, err := p.client(procedure).CallServerStream(ctx, connect.NewRequest(&request))
 	if err != nil {
 		return nil, err
@@ -62,7 +43,9 @@ func (p *Program) open(ctx context.Context, procedure string, request message) (
 	return stream, nil
 }
 
-func ptyOf(columns, rows int) message { return message{"size": message{"cols": columns, "rows": rows}} }
+func ptyOf(columns, rows int) *processapi.Terminal {
+	return &processapi.Terminal{Size: processapi.Size{Cols: uint16(columns), Rows: uint16(rows)}}
+}
 
 // jsonCodec takes the place of Connect's own, which needs protobuf messages.
 type jsonCodec struct{}

@@ -10,6 +10,7 @@ import (
 	"connectrpc.com/connect"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/processapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/poll"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/terminal"
 )
@@ -36,7 +37,7 @@ func (p *Program) feed(ctx context.Context, abort context.CancelCauseFunc) {
 			return
 		}
 	}
-	for p.call(ctx, "CloseStdin", message{}) != nil && await.Timer(ctx, p.Clock.After(poll.Interval)) == nil {
+	for p.call(ctx, "CloseStdin", processapi.Request{}) != nil && await.Timer(ctx, p.Clock.After(poll.Interval)) == nil {
 	}
 }
 
@@ -91,5 +92,5 @@ func (p *Program) eachInput(ctx context.Context, use func([]byte) error) error {
 }
 
 func (p *Program) send(ctx context.Context, data []byte) error {
-	return p.call(ctx, "SendInput", message{"input": message{"stdin": data}})
+	return p.call(ctx, "SendInput", processapi.Request{Input: processapi.Input{Stdin: data}})
 }

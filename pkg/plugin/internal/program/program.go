@@ -18,6 +18,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/processapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/poll"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/terminal"
 )
@@ -70,7 +71,7 @@ type Program struct {
 }
 
 // Run starts the program unless it has been started, and stays connected until it exits.
-func (p *Program) Run(ctx context.Context) (exit *Exit, err error) {
+func (p *Program) Run(ctx context.Context) (exit *processapi.EndEvent, err error) {
 	ctx, abort := context.WithCancelCause(ctx)
 	wasFed := p.Fed
 	defer func() {
@@ -106,12 +107,12 @@ func (p *Program) Run(ctx context.Context) (exit *Exit, err error) {
 // Interrupt does what Ctrl-C does to a local program.
 func (p *Program) Interrupt(ctx context.Context) error {
 	p.Interrupted = true
-	return errors.Join(p.Save(), p.call(ctx, "SendSignal", message{"signal": "SIGINT"}))
+	return errors.Join(p.Save(), p.call(ctx, "SendSignal", processapi.Request{Signal: "SIGINT"}))
 }
 
 // follow copies the program's output for as long as one connection lasts. abort ends Run.
 func (p *Program) follow(run context.Context, abort context.CancelCauseFunc,
-	progress *terminal.Progress) (*Exit, error) {
+	progress *terminal.Progress) (*processapi.EndEvent, error) {
 	ctx, cancel := context.WithCancel(run)
 	defer cancel()
 	stream, err := p.attach(ctx)
@@ -143,9 +144,14 @@ func (p *Program) follow(run context.Context, abort context.CancelCauseFunc,
 		if e.End != nil {
 			return e.End, nil
 		}
-		err := cmp.Or(p.deliver(out, e.Data.Stdout), p.deliver(p.ErrOut, e.Data.Stderr), p.deliver(out, e.Data.PTY))
-		if err != nil {
-			abort(err)
+		for name, data := range e.Data { // an event has the data of one stream
+			to := out
+			if name == processapi.Stderr {
+				to = p.ErrOut
+			}
+			if err := p.deliver(to, data); err != nil {
+				abort(err)
+			}
 		}
 	}
 	return nil, brokenOff(stream)
@@ -161,7 +167,8 @@ func (p *Program) deliver(to io.Writer, data []byte) (err error) {
 
 // attach returns the program's events.
 func (p *Program) attach(ctx context.Context) (*events, error) {
-	stream, err := p.open(ctx, "Connect", message{"process": message{"tag": tag}, "offset": p.offset})
+	request := processapi.Request{Process: processapi.Selector{Tag: tag}, Offset: &p.offset}
+	stream, err := p.open(ctx, "Connect", request)
 	if isAnswer(err, connect.CodeNotFound) {
 		if p.Started {
 			return nil, ErrLost
@@ -176,12 +183,13 @@ func (p *Program) attach(ctx context.Context) (*events, error) {
 }
 
 func (p *Program) start(ctx context.Context) (*events, error) {
-	process := message{"cmd": p.Command[0], "args": p.Command[1:]}
-	request := message{"process": process, "tag": tag, "largeBuffer": !p.Terminal}
+	request := processapi.StartRequest{
+		Process: processapi.Config{Cmd: p.Command[0], Args: p.Command[1:]}, Tag: tag, LargeBuffer: !p.Terminal,
+	}
 	if p.Terminal {
-		request["pty"] = ptyOf(sizeOf(p.Out))
+		request.PTY = ptyOf(sizeOf(p.Out))
 		// Images seldom have the terminfo entry of the user's own terminal.
-		process["envs"] = message{"TERM": "xterm-256color", "COLORTERM": os.Getenv("COLORTERM")}
+		request.Process.Envs = map[string]string{"TERM": "xterm-256color", "COLORTERM": os.Getenv("COLORTERM")}
 	}
 	stream, err := p.open(ctx, "Start", request)
 	if refusal, ok := errors.AsType[*connect.Error](err); ok && isAnswer(err, connect.CodeInvalidArgument) {

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/await"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/processapi"
 )
 
 // resizeInterval is how often the terminal's size is read. Windows has no signal for a change.
@@ -134,7 +135,7 @@ func (p *Program) forwardSize(ctx context.Context, redraw bool) {
 			redraw = false
 		}
 		size := [2]int{columns, rows}
-		if size != sent && p.call(ctx, "Update", message{"pty": ptyOf(columns, rows)}) == nil {
+		if size != sent && p.call(ctx, "Update", processapi.Request{PTY: ptyOf(columns, rows)}) == nil {
 			sent = size
 		}
 		if await.Timer(ctx, p.Clock.After(resizeInterval)) != nil {

@@ -10,11 +10,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/processapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 )
 
 // plainCommand builds the process for a request. Without a program, the class's shell gets the arguments.
-func plainCommand(runner *process.Runner, asked processConfig) (*exec.Cmd, error) {
+func plainCommand(runner *process.Runner, asked processapi.Config) (*exec.Cmd, error) {
 	for name := range asked.Envs {
 		if name == "" || strings.Contains(name, "=") {
 			return nil, invalid("envs has the name %.100q: give one that is not empty and has no equals sign", name)

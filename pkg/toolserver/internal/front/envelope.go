@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/processapi"
 )
 
 const (
@@ -56,7 +58,7 @@ func newEventStream(w http.ResponseWriter, keepAlive time.Duration) *eventStream
 func (s *eventStream) start(pid int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.write(0, processResponse{processEvent{Start: &startEvent{PID: pid}}})
+	s.write(0, processapi.Response{processapi.Event{Start: &processapi.StartEvent{PID: pid}}})
 	s.timer = time.AfterFunc(flushDelay, s.tick)
 }
 
@@ -67,16 +69,16 @@ func (s *eventStream) tick() {
 		return
 	}
 	if s.flushing {
-		s.write(0, processResponse{processEvent{KeepAlive: &empty{}}})
+		s.write(0, processapi.Response{processapi.Event{KeepAlive: &struct{}{}}})
 	}
 	s.flushing = true
 	s.flush()
 }
 
-func (s *eventStream) send(event processEvent) {
+func (s *eventStream) send(event processapi.Event) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.write(0, processResponse{event})
+	s.write(0, processapi.Response{event})
 	s.over = event.End != nil
 	if s.flushing && !s.over { // the end of the stream follows at once
 		s.flush()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/processapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 )
 
@@ -63,7 +64,7 @@ func TestEventStream_AfterTheEndEvent_SendsNoKeepAlive(t *testing.T) {
 		answer := httptest.NewRecorder()
 		events := newEventStream(answer, maxKeepAlive)
 		events.start(7)
-		events.send(processEvent{End: &endEvent{}})
+		events.send(processapi.Event{End: &processapi.EndEvent{}})
 		<-time.After(2 * maxKeepAlive)
 		events.end(nil)
 		assert.NotContains(t, answer.Body.String(), "keepalive")

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/processapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 )
 
@@ -31,7 +32,7 @@ if eval "[ -e \"${BASH_ENV-}\" ]"; then eval ". \"$BASH_ENV\""; fi
 ` + restorePath + "\n"
 
 // e2bCommand is plainCommand, with what E2B's SDKs expect of bash and of the folder.
-func e2bCommand(ctx context.Context, asked processConfig) (spec process.Spec, err error) {
+func e2bCommand(ctx context.Context, asked processapi.Config) (spec process.Spec, err error) {
 	runner := runnerOf(ctx)
 	wantsBash := asked.Cmd == bash
 	if wantsBash && runner.FindShell(bash) != bash {

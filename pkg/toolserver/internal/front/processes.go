@@ -15,92 +15,19 @@ import (
 	"connectrpc.com/connect"
 	"golang.org/x/sys/unix"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/processapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 )
 
-type processConfig struct {
-	Cmd  string            `json:"cmd"`
-	Args []string          `json:"args,omitempty"`
-	Envs map[string]string `json:"envs,omitempty"`
-	Cwd  string            `json:"cwd,omitempty"`
-}
-
-type terminalConfig struct {
-	Size struct{ Cols, Rows uint16 }
-}
-
-func (t *terminalConfig) size() *process.Size {
+func sizeOf(t *processapi.Terminal) *process.Size {
 	if t == nil {
 		return nil
 	}
 	return &process.Size{Columns: cmp.Or(t.Size.Cols, 80), Rows: cmp.Or(t.Size.Rows, 24)}
 }
 
-type startRequest struct {
-	Process processConfig
-	PTY     *terminalConfig
-	Tag     string
-	// Stdin is true if it is left out, as for E2B's older SDKs.
-	Stdin *bool
-	// TimeoutMs is ours. Unlike Connect-Timeout-Ms it also kills the descendants, and does not end the stream, so the
-	// caller gets the last output and the end event.
-	TimeoutMs int64
-	// LargeBuffer is ours: more of the output is kept.
-	LargeBuffer bool
-}
-
-type selector struct {
-	PID int
-	Tag string
-}
-
-type processRequest struct {
-	Process selector
-	// Offset is ours: where in the output to begin. Without it, the stream begins with what no reader has got yet.
-	Offset *int64
-	Input  struct{ Stdin, PTY []byte }
-	PTY    *terminalConfig
-	Signal any // a name such as SIGNAL_SIGTERM, or a number
-	// Descendants is ours: if the process has ended, the signal goes to what it has left running. Without it, a caller
-	// of E2B's SDKs may kill a finished command to clean up, and expect the server that it started to stay.
-	Descendants bool
-}
-
-type processResponse struct {
-	Event processEvent `json:"event"`
-}
-
-type processEvent struct {
-	Start     *startEvent       `json:"start,omitempty"`
-	Data      map[string][]byte `json:"data,omitempty"`
-	End       *endEvent         `json:"end,omitempty"`
-	KeepAlive *empty            `json:"keepalive,omitempty"`
-}
-
-type startEvent struct {
-	PID int `json:"pid"`
-	// The other fields are ours, and only sent to a caller who gave an offset.
-	Offset  int64 `json:"offset,omitempty"`
-	Missed  int64 `json:"missed,omitempty"`
-	Backlog int64 `json:"backlog,omitempty"`
-}
-
-type endEvent struct {
-	ExitCode int    `json:"exitCode"`
-	Exited   bool   `json:"exited"`
-	Status   string `json:"status"`
-	Error    string `json:"error,omitempty"`
-	// The other fields are ours. Only Run sets Truncated.
-	TimedOut    bool   `json:"timedOut,omitempty"`
-	OutOfMemory bool   `json:"outOfMemory,omitempty"`
-	Truncated   bool   `json:"truncated,omitempty"`
-	Notice      string `json:"notice,omitempty"`
-
-	OutputMayBeMissing bool `json:"outputMayBeMissing,omitempty"`
-}
-
-func endOf(exit process.Exit, outOfMemory bool) *endEvent {
-	end := &endEvent{ExitCode: exit.Code, Exited: true, TimedOut: exit.TimedOut, OutOfMemory: outOfMemory}
+func endOf(exit process.Exit, outOfMemory bool) *processapi.EndEvent {
+	end := &processapi.EndEvent{ExitCode: exit.Code, Exited: true, TimedOut: exit.TimedOut, OutOfMemory: outOfMemory}
 	end.OutputMayBeMissing = exit.OutputOpen
 	end.Status = fmt.Sprintf("exit status %d", exit.Code)
 	if outOfMemory {
@@ -112,13 +39,15 @@ func endOf(exit process.Exit, outOfMemory bool) *endEvent {
 	return end
 }
 
-func dataOf(stream process.Stream, data []byte) processEvent {
-	return processEvent{Data: map[string][]byte{streamNames[stream]: data}}
+func dataOf(stream process.Stream, data []byte) processapi.Event {
+	return processapi.Event{Data: map[string][]byte{streamNames[stream]: data}}
 }
 
-var streamNames = map[process.Stream]string{process.Stdout: "stdout", process.Stderr: "stderr", process.Terminal: "pty"}
+var streamNames = map[process.Stream]string{
+	process.Stdout: processapi.Stdout, process.Stderr: processapi.Stderr, process.Terminal: processapi.PTY,
+}
 
-func (f *Front) start(ctx context.Context, request *connect.Request[startRequest], stream *connect.ServerStream[processResponse]) error {
+func (f *Front) start(ctx context.Context, request *connect.Request[processapi.StartRequest], stream *connect.ServerStream[processapi.Response]) error {
 	in := request.Msg
 	asked := process.Description{Program: in.Process.Cmd, Args: in.Process.Args, Env: in.Process.Envs, Dir: in.Process.Cwd, Tag: in.Tag}
 	asked.Awaited = isE2B(ctx) && in.PTY == nil
@@ -127,7 +56,7 @@ func (f *Front) start(ctx context.Context, request *connect.Request[startRequest
 	if err != nil {
 		return err
 	}
-	spec.Terminal = in.PTY.size()
+	spec.Terminal = sizeOf(in.PTY)
 	spec.Timeout = timeoutOf(in.TimeoutMs)
 	spec.NotLeader = isE2B(ctx)
 	spec.OpenInput = in.Stdin == nil || *in.Stdin
@@ -139,7 +68,7 @@ func (f *Front) start(ctx context.Context, request *connect.Request[startRequest
 		return startError(spec.Cmd, filesOf(ctx).WithRemedy(err))
 	}
 	defer reader.Close()
-	return f.follow(ctx, request.Header(), stream, p, reader, processEvent{Start: &startEvent{PID: p.PID}})
+	return f.follow(ctx, request.Header(), stream, p, reader, processapi.Event{Start: &processapi.StartEvent{PID: p.PID}})
 }
 
 // maxTimeoutMs is a year. It keeps a duration from overflowing.
@@ -149,7 +78,7 @@ func timeoutOf(milliseconds int64) time.Duration {
 	return time.Duration(min(milliseconds, maxTimeoutMs)) * time.Millisecond
 }
 
-func (f *Front) attach(ctx context.Context, request *connect.Request[processRequest], stream *connect.ServerStream[processResponse]) error {
+func (f *Front) attach(ctx context.Context, request *connect.Request[processapi.Request], stream *connect.ServerStream[processapi.Response]) error {
 	p, err := f.find(request.Msg.Process)
 	if err != nil {
 		return err
@@ -160,10 +89,10 @@ func (f *Front) attach(ctx context.Context, request *connect.Request[processRequ
 	}
 	reader := p.Attach(offset)
 	defer reader.Close()
-	first := []processEvent{{Start: &startEvent{PID: p.PID}}}
+	first := []processapi.Event{{Start: &processapi.StartEvent{PID: p.PID}}}
 	switch {
 	case offset != process.Unread:
-		first[0].Start = &startEvent{PID: p.PID, Offset: reader.Start, Missed: reader.Missed, Backlog: reader.Backlog}
+		first[0].Start = &processapi.StartEvent{PID: p.PID, Offset: reader.Start, Missed: reader.Missed, Backlog: reader.Backlog}
 	case reader.Missed > 0: // E2B's events have no field for it
 		notice := fmt.Appendf(nil, "[%d bytes of earlier output were dropped]\n", reader.Missed)
 		first = append(first, dataOf(process.Stderr, notice))
@@ -176,18 +105,18 @@ const filterCutNotice = "Output may be missing, because a process that the comma
 
 // follow sends the first events, then a process's output, and then its end. Once the tool server shuts down it ends
 // with an error instead, because an exit code would look like the command's own failure.
-func (f *Front) follow(ctx context.Context, header http.Header, stream *connect.ServerStream[processResponse],
-	p *process.Job, reader *process.Reader, first ...processEvent) error {
+func (f *Front) follow(ctx context.Context, header http.Header, stream *connect.ServerStream[processapi.Response],
+	p *process.Job, reader *process.Reader, first ...processapi.Event) error {
 	ctx, cancel := f.whileServing(ctx)
 	defer cancel(nil)
-	send := func(event processEvent) error { return stream.Send(&processResponse{event}) }
+	send := func(event processapi.Event) error { return stream.Send(&processapi.Response{event}) }
 	for _, event := range first {
 		if err := send(event); err != nil {
 			return err
 		}
 	}
 	sendChunk := func(chunk process.Chunk) error { return send(dataOf(chunk.Stream, chunk.Data)) }
-	err := relay(ctx, header, reader.Next, sendChunk, func() error { return send(processEvent{KeepAlive: &empty{}}) })
+	err := relay(ctx, header, reader.Next, sendChunk, func() error { return send(processapi.Event{KeepAlive: &struct{}{}}) })
 	if f.Serving.Err() != nil && fromE2B(header) { // its older SDKs blame a timeout
 		return fmt.Errorf("%w: the sandbox was killed, paused or restarted", ErrEnding)
 	}
@@ -214,10 +143,10 @@ func (f *Front) follow(ctx context.Context, header http.Header, stream *connect.
 	if !fromE2B(header) {
 		end.Notice = f.addNotices("")
 	}
-	return send(processEvent{End: end})
+	return send(processapi.Event{End: end})
 }
 
-func (f *Front) find(which selector) (*process.Job, error) {
+func (f *Front) find(which processapi.Selector) (*process.Job, error) {
 	if which.Tag != "" {
 		return f.Processes.FindTag(which.Tag)
 	}
@@ -225,9 +154,9 @@ func (f *Front) find(which selector) (*process.Job, error) {
 }
 
 type processInfo struct {
-	Config processConfig `json:"config"`
-	PID    int           `json:"pid"`
-	Tag    string        `json:"tag,omitempty"`
+	Config processapi.Config `json:"config"`
+	PID    int               `json:"pid"`
+	Tag    string            `json:"tag,omitempty"`
 }
 
 type processList struct {
@@ -237,13 +166,13 @@ type processList struct {
 func (f *Front) listProcesses(context.Context, *empty) (*processList, error) {
 	list := &processList{}
 	for _, p := range f.Processes.Running() {
-		config := processConfig{Cmd: p.Asked.Program, Args: p.Asked.Args, Envs: p.Asked.Env, Cwd: p.Asked.Dir}
+		config := processapi.Config{Cmd: p.Asked.Program, Args: p.Asked.Args, Envs: p.Asked.Env, Cwd: p.Asked.Dir}
 		list.Processes = append(list.Processes, processInfo{Config: config, PID: p.PID, Tag: p.Asked.Tag})
 	}
 	return list, nil
 }
 
-func (f *Front) sendInput(ctx context.Context, in *processRequest) (*empty, error) {
+func (f *Front) sendInput(ctx context.Context, in *processapi.Request) (*empty, error) {
 	p, err := f.find(in.Process)
 	if err != nil {
 		return nil, err
@@ -252,7 +181,7 @@ func (f *Front) sendInput(ctx context.Context, in *processRequest) (*empty, erro
 }
 
 // streamedInput is a start, data or keep-alive message.
-type streamedInput struct{ Start, Data *processRequest }
+type streamedInput struct{ Start, Data *processapi.Request }
 
 func (f *Front) streamInput(ctx context.Context, stream *connect.ClientStream[streamedInput]) (*empty, error) {
 	var p *process.Job
@@ -273,7 +202,7 @@ func (f *Front) streamInput(ctx context.Context, stream *connect.ClientStream[st
 	return &empty{}, stream.Err()
 }
 
-func (f *Front) closeInput(ctx context.Context, in *processRequest) (*empty, error) {
+func (f *Front) closeInput(ctx context.Context, in *processapi.Request) (*empty, error) {
 	p, err := f.find(in.Process)
 	if err != nil {
 		return nil, err
@@ -281,15 +210,15 @@ func (f *Front) closeInput(ctx context.Context, in *processRequest) (*empty, err
 	return &empty{}, p.CloseInput(ctx)
 }
 
-func (f *Front) resize(_ context.Context, in *processRequest) (*empty, error) {
+func (f *Front) resize(_ context.Context, in *processapi.Request) (*empty, error) {
 	p, err := f.find(in.Process)
 	if err != nil || in.PTY == nil {
 		return &empty{}, err
 	}
-	return &empty{}, p.Resize(*in.PTY.size())
+	return &empty{}, p.Resize(*sizeOf(in.PTY))
 }
 
-func (f *Front) sendSignal(_ context.Context, in *processRequest) (*empty, error) {
+func (f *Front) sendSignal(_ context.Context, in *processapi.Request) (*empty, error) {
 	var signal syscall.Signal
 	switch given := in.Signal.(type) {
 	case string:

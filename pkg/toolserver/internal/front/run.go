@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/processapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/filesystem"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/process"
 )
@@ -23,7 +24,7 @@ const (
 var errInputTooLarge = invalid("the standard input is larger than %d MiB: upload it as a file", maxInput>>20)
 
 type runRequest struct {
-	Process processConfig
+	Process processapi.Config
 	// TimeoutMs is nil for the class's default, and zero for none.
 	TimeoutMs *int64
 	// TailBytes, unless it is zero, withholds the output, and sends only this much of each stream at the end.
@@ -129,7 +130,7 @@ func (f *Front) runCommand(ctx context.Context, spec process.Spec, tailBytes int
 		}
 		end.Truncated = end.Truncated || tails[stream].written > tailBytes
 	}
-	events.send(processEvent{End: end})
+	events.send(processapi.Event{End: end})
 	return nil
 }
 

@@ -65,7 +65,7 @@ func (o *workOptions) attach(ctx context.Context, r *run, sandbox *sandboxclient
 	}
 	if p.Dropped > 0 {
 		fmt.Fprintf(o.ErrOut, "The output lacks %d bytes, because the sandbox keeps only its end.\n", p.Dropped)
-		return max(exit.Code, 1), nil
+		return max(exit.ExitCode, 1), nil
 	}
-	return exit.Code, nil
+	return exit.ExitCode, nil
 }
