@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # Installs the packed TypeScript package, and compiles and runs a CommonJS program and an ES module that use it.
-# It needs a gateway in the environment, which run.sh provides.
 set -o errexit -o nounset -o pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
@@ -20,7 +19,7 @@ install_package git "$root" # For a git URL, npm packs the repository's root.
 
 "$root/clients/typescript/node_modules/.bin/tsc" --module node16 --strict --skipDefaultLibCheck ./*/consumer.?ts
 
-runs() { node "$1" | diff -u --label "$1" - <(echo "hello true true"); }
+runs() { node "$1" | diff -u --label "$1" - <(echo "true true"); }
 names_remedy() {
 	local output
 	if output=$(node "$@" 2>&1) || [[ $output != *"Error: require("*"upgrade Node.js"* ]]; then

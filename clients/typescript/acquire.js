@@ -1,10 +1,9 @@
-// Waits for a sandbox, with a gateway of this release or an earlier one.
+// Waits for a sandbox, and ends those that a failed call has created.
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { retry, within } from "./attempts.js";
 import { hostsIn, unconfirmed } from "./choices.js";
 import { Ended, SandboxError } from "./errors.js";
-import { lacksRoute } from "./front.js";
 import * as gateway from "./gateway.js";
 import { inFlightSeconds, Wait } from "./wait.js";
 
@@ -38,24 +37,23 @@ export class Acquisition {
 
   /**
    * Fails unless the answer confirms the choices of the front.
-   * @param {object} [body] Without one, it works with every gateway.
+   * @param {object} [body]
    */
   async create(body) {
     const answer = await this.#wait.repeat((signal) => this.#poll(body, signal));
     const option = unconfirmed(this.#front.choices, answer);
-    if (option) throw notConfirmed(option);
-    this.#front.files.id = answer?.filesID;
-    if (answer?.settings?.hosts) this.#front.hosts = { claimUID: answer.claimUID, allow: hostsIn(answer) };
-    if (!body) {
-      await this.#connect();
-    } else if (!answer) {
-      await this.#wait.repeat((signal) => this.#front.api("acquire", body, { headers: this.#headers, signal }));
+    if (option) {
+      const message = `the gateway did not confirm ${option}, because it or the server is too old: upgrade them`;
+      throw new SandboxError(`${message}, or leave ${option} out`, "Unsupported");
     }
+    this.#front.files.id = answer.filesID;
+    if (answer.settings?.hosts) this.#front.hosts = { claimUID: answer.claimUID, allow: hostsIn(answer) };
+    if (!body) await this.#connect();
   }
 
   /** Waits until the sandbox's MCP server answers. */
   async #connect() {
-    const onProgress = (/** @type {unknown} */ _, /** @type {string} */ text) => this.#wait.report(text);
+    const onProgress = (/** @type {string} */ text) => this.#wait.report(text);
     await this.#wait.repeat((signal) => {
       return gateway.request(
         this.#front.transport,
@@ -69,31 +67,18 @@ export class Acquisition {
 
   /** Ties the front to the tool server that runs now. */
   async failOnLoss() {
-    const bootId = await this.#wait.repeat((signal) => this.#front.currentBootId(signal));
-    if (!bootId) throw notConfirmed("failOnLoss");
-    this.#front.bootId = bootId;
+    this.#front.bootId = await this.#wait.repeat((signal) => this.#front.currentBootId(signal));
     this.#front.failOnLoss = true;
   }
 
-  /**
-   * Returns undefined if the gateway does not know waitSeconds. It has created nothing then.
-   * @param {object | undefined} body @param {AbortSignal} signal
-   */
-  async #poll(body, signal) {
+  /** @param {object | undefined} body @param {AbortSignal} signal */
+  #poll(body, signal) {
     const longest = this.#pollSeconds;
     this.#pollSeconds = pollSeconds;
     const send = (/** @type {number} */ waitSeconds, /** @type {AbortSignal} */ signal) => {
       return this.#front.api("acquire", { ...body, waitSeconds }, { headers: this.#headers, signal });
     };
-    try {
-      return await this.#wait.poll(longest, send, signal);
-    } catch (error) {
-      // The releases that refuse the field no longer change their words. Those before them lack the route.
-      const refused =
-        error instanceof SandboxError && error.reason === "BadRequest" && /unknown field/.test(error.message);
-      if (refused || lacksRoute(error)) return undefined;
-      throw error;
-    }
+    return this.#wait.poll(longest, send, signal);
   }
 }
 
@@ -139,10 +124,4 @@ export async function endAll(fronts, signal) {
     }),
   );
   if (errors.length) throw errors[0];
-}
-
-/** @param {string} option */
-function notConfirmed(option) {
-  const message = `the gateway did not confirm ${option}, because it or the server is too old: upgrade them`;
-  return new SandboxError(`${message}, or leave ${option} out`, "Unsupported");
 }

@@ -98,11 +98,11 @@ export function acceptsHosts(known, answer) {
 
 /**
  * Returns the option of the first choice that the answer to an acquire does not confirm.
- * @param {Choices} choices @param {{settings?: Record<string, unknown>} | undefined} answer
+ * @param {Choices} choices @param {{settings?: Record<string, unknown>}} answer
  */
 export function unconfirmed(choices, answer) {
   for (const [name, value] of Object.entries(choices)) {
-    const confirmed = answer?.settings?.[name];
+    const confirmed = answer.settings?.[name];
     // The server compares these, and a list may have been replaced since.
     if (["hosts", "group", "volumes"].includes(name) && confirmed) continue;
     // Kubernetes rewrites a quantity in its shortest form, and may round it up to a thousandth.

@@ -2,11 +2,11 @@ import { constants } from "node:buffer";
 import { retry } from "./attempts.js";
 import { CommandHandle } from "./command-handle.js";
 import { Front } from "./front.js";
-import { tolerated, wrongOption } from "./options.js";
+import { checked, wrongOption } from "./options.js";
 import * as processes from "./process.js";
 import { run } from "./run.js";
 
-/** @import { BackgroundOptions, CommandResult, RunOptions } from "./typedefs.js" */
+/** @import { BackgroundOptions, CommandResult, Input, RunOptions } from "./typedefs.js" */
 
 const runOptions = "cwd envs stdin timeout onStdout onStderr signal background user maxOutputBytes";
 
@@ -57,7 +57,8 @@ export class Commands {
    * @returns {Promise<CommandResult | CommandHandle>}
    */
   async run(cmd, options = {}) {
-    const given = tolerated("commands.run", options, runOptions);
+    /** @type {Omit<RunOptions, "stdin"> & {stdin?: Input | boolean, background?: boolean}} */
+    const given = checked(options, runOptions);
     const { background, stdin, cwd, envs, timeout, onStdout, onStderr, signal, user, maxOutputBytes } = given;
     const rest = { cwd, envs, timeout, onStdout, onStderr, signal, user, maxOutputBytes };
     if (maxOutputBytes !== undefined) checkOutputLimit(maxOutputBytes);

@@ -1,9 +1,8 @@
 import { isUtf8 } from "node:buffer";
 import { retry, within } from "./attempts.js";
 import { SandboxError, ToolError } from "./errors.js";
-import * as fallback from "./fallback.js";
 import { Front } from "./front.js";
-import { checked, tolerated, warnOnce } from "./options.js";
+import { checked, wrongOption } from "./options.js";
 import * as transfer from "./transfer.js";
 
 /** @import { Entry, FileEvent, ReadLimits, UserOption } from "./typedefs.js" */
@@ -43,12 +42,11 @@ export class Files {
    * @returns {Promise<string | Uint8Array | AsyncIterable<Uint8Array>>}
    */
   async read(path, options = {}) {
-    const given = tolerated("files.read", options, "format maxBytes timeout user");
+    const given = checked(options, "format maxBytes timeout user");
     const front = this.#front.asUser(given.user);
     const { format = "text", maxBytes = maxReadBytes, timeout } = given;
     if (format === "stream") return transfer.read(front, path, maxBytes);
-    if (format !== "text" && format !== "bytes")
-      warnOnce(`files.read: format is "${format}": give "text", "bytes" or "stream"`);
+    if (format !== "text" && format !== "bytes") throw wrongOption("format", format, '"text", "bytes" or "stream"');
     const data = await read(front, path, maxBytes, timeout);
     if (format === "bytes") return data;
     if (!isUtf8(data)) throw new SandboxError(`${path} is not UTF-8 text: read it with { format: "bytes" }`, "NotText");
@@ -61,7 +59,7 @@ export class Files {
    * @param {UserOption} [options]
    */
   async write(path, data, options = {}) {
-    const front = this.#frontFor("files.write", options);
+    const front = this.#frontFor(options);
     if (typeof data === "object" && Symbol.asyncIterator in data) return transfer.write(front, { path }, data);
     await write(front, path, Buffer.from(data));
   }
@@ -98,7 +96,7 @@ export class Files {
    * @param {string} path @param {UserOption} [options]
    */
   async getInfo(path, options = {}) {
-    return retry(() => transfer.describe(this.#frontFor("files.getInfo", options), "Stat", { path }));
+    return retry(() => transfer.describe(this.#frontFor(options), "Stat", { path }));
   }
 
   /**
@@ -106,7 +104,7 @@ export class Files {
    * @param {string} path @param {UserOption} [options]
    */
   async makeDir(path, options = {}) {
-    return transfer.makeDir(this.#frontFor("files.makeDir", options), path);
+    return transfer.makeDir(this.#frontFor(options), path);
   }
 
   /**
@@ -114,7 +112,7 @@ export class Files {
    * @param {string} oldPath @param {string} newPath @param {UserOption} [options]
    */
   async rename(oldPath, newPath, options = {}) {
-    return transfer.describe(this.#frontFor("files.rename", options), "Move", {
+    return transfer.describe(this.#frontFor(options), "Move", {
       source: oldPath,
       destination: newPath,
     });
@@ -136,7 +134,7 @@ export class Files {
    * @returns {Promise<Entry[]>}
    */
   async list(path = ".", options = {}) {
-    const { depth, user } = tolerated("files.list", options, "depth user");
+    const { depth, user } = checked(options, "depth user");
     return list(this.#front.asUser(user), { path, depth });
   }
 
@@ -145,7 +143,7 @@ export class Files {
    * @param {string} path @param {UserOption} [options]
    */
   async exists(path, options = {}) {
-    return exists(this.#frontFor("files.exists", options), path);
+    return exists(this.#frontFor(options), path);
   }
 
   /**
@@ -153,17 +151,18 @@ export class Files {
    * @param {string} path @param {{recursive?: boolean} & UserOption} [options]
    */
   async remove(path, options = {}) {
-    const { recursive, user } = tolerated("files.remove", options, "recursive user");
-    await remove(this.#front.asUser(user), { path, recursive });
+    const { recursive, user } = checked(options, "recursive user");
+    const front = this.#front.asUser(user);
+    await within(fileSeconds, (signal) =>
+      front.call(`${service}Delete`, { path, recursive }, { signal, oneReason: true }),
+    );
   }
 
-  /** For the methods whose only option is the user. @param {string} call @param {UserOption} options */
-  #frontFor(call, options) {
-    return this.#front.asUser(tolerated(call, options, "user").user);
+  /** For the methods whose only option is the user. @param {UserOption} options */
+  #frontFor(options) {
+    return this.#front.asUser(checked(options, "user").user);
   }
 }
-
-// The calls below have a deadline, and also work with a tool server that lacks the streams.
 
 /**
  * Runs an action that changes nothing, and repeats it after a temporary error.
@@ -181,19 +180,14 @@ function read(front, path, maxBytes, timeout) {
     for await (const piece of transfer.read(front, path, maxBytes, { signal, oneReason: true })) pieces.push(piece);
     return Buffer.concat(pieces);
   };
-  return query((signal) => {
-    return fallback.orElse(collect(signal), () => fallback.read(front, path, maxBytes, signal));
-  }, timeout);
+  return query(collect, timeout);
 }
 
 /** @param {Front} front @param {string} path @param {Buffer} bytes */
 function write(front, path, bytes) {
   // The deadline is for each MiB, so that a large file can cross a slow network.
   const seconds = fileSeconds * Math.max(bytes.length / 2 ** 20, 1);
-  return within(seconds, (signal) => {
-    const written = transfer.write(front, { path }, bytes, { signal, oneReason: true });
-    return fallback.orElse(written, () => fallback.write(front, path, bytes, signal));
-  });
+  return within(seconds, (signal) => transfer.write(front, { path }, bytes, { signal, oneReason: true }));
 }
 
 /**
@@ -201,10 +195,9 @@ function write(front, path, bytes) {
  * @returns {Promise<Entry[]>}
  */
 async function list(front, args) {
-  const { entries, truncated } = await query((signal) => {
-    const listed = front.call(`${service}List`, args, { signal, oneReason: true });
-    return fallback.orElse(listed, () => fallback.list(front, args, signal));
-  });
+  const { entries, truncated } = await query((signal) =>
+    front.call(`${service}List`, args, { signal, oneReason: true }),
+  );
   if (truncated) {
     const message = `${args.path} has too many entries for one list: give a smaller depth, or run find`;
     throw new SandboxError(message, "TooManyEntries");
@@ -223,13 +216,5 @@ function exists(front, path) {
       throw error;
     }
   };
-  return query((signal) => fallback.orElse(stat(signal), () => fallback.exists(front, path, signal)));
-}
-
-/** @param {Front} front @param {{path: string, recursive?: boolean}} args */
-function remove(front, args) {
-  return within(fileSeconds, (signal) => {
-    const removed = front.call(`${service}Delete`, args, { signal, oneReason: true });
-    return fallback.orElse(removed, () => fallback.remove(front, args, signal));
-  });
+  return query(stat);
 }

@@ -19,9 +19,9 @@ const maxRefusedBytes = 128 << 10;
 const noRoute = "the gateway or this sandbox's tool server is too old for this call: upgrade, and create a new sandbox";
 /** @type {Record<string, string>} */
 const toolReasons = { 404: "NotFound", not_found: "NotFound", 409: "Conflict", already_exists: "AlreadyExists" };
-// A tool server of an earlier release sends no errno.
+// The stream of a watch reports its error without an errno.
 /** @type {Record<string, string>} */
-const fileCodes = { 404: "ENOENT", not_found: "ENOENT", 403: "EACCES", permission_denied: "EACCES" };
+const watchCodes = { not_found: "ENOENT", permission_denied: "EACCES" };
 
 /** @typedef {import("node:http").IncomingMessage} IncomingMessage */
 /**
@@ -36,8 +36,8 @@ const fileCodes = { 404: "ENOENT", not_found: "ENOENT", 403: "EACCES", permissio
  * @typedef {object} CallOptions
  * @property {AbortSignal} [signal]
  * @property {boolean} [idempotent] A GET always is.
- * @property {boolean} [oneReason] Every error of the tool server is a ToolError with the reason "ToolError", as it
- *   is when the same call is made by MCP.
+ * @property {boolean} [oneReason] Every error of the tool server is a ToolError with the reason "ToolError", as the
+ *   errors of the MCP tools are.
  */
 /** @typedef {import("./transport.js").Body} Body */
 /** @typedef {CallOptions & {query?: Record<string, string>, body?: Body, type?: string}} Request */
@@ -50,7 +50,7 @@ function toolError({ code, message, errno, reason }, path, { oneReason }) {
   if (!oneReason && code === "data_loss") return new Interrupted(message, "Interrupted");
   const error = new ToolError(message, (!oneReason && toolReasons[code]) || "ToolError");
   if (typeof errno === "string") error.code = errno;
-  else if (/^\/(file|archive)/.test(path)) error.code = fileCodes[code];
+  else if (path.endsWith("/WatchDir")) error.code = watchCodes[code];
   return error;
 }
 
@@ -70,16 +70,8 @@ async function refusal(message, path, options) {
     const fromSandbox = message.headers["content-security-policy"] === "sandbox";
     return fromSandbox ? interrupted(`HTTP ${message.statusCode}`) : statusError(message, text);
   }
-  return new NoRoute(noRoute, "Unsupported");
+  return new SandboxError(noRoute, "Unsupported");
 }
-
-/** Programs see it as a plain SandboxError. */
-class NoRoute extends SandboxError {
-  name = "SandboxError";
-}
-
-/** Reports whether the gateway or the tool server is of a release that lacks a route. @param {unknown} error */
-export const lacksRoute = (error) => error instanceof NoRoute;
 
 /** @param {string} user */
 function cannotSwitch(user) {
@@ -132,7 +124,7 @@ export class Front {
     return new Front(`${this.#base}/mcp/${route}`, this.transport);
   }
 
-  /** Returns a front that reaches only the tool server that runs now, unless that is too old to tell. */
+  /** Returns a front that reaches only the tool server that runs now. */
   async untilRestart() {
     const front = this.#copy();
     front.bootId ??= await this.currentBootId();
@@ -194,12 +186,11 @@ export class Front {
   }
 
   /**
-   * Calls a tool over MCP, which knows neither users, nor choices, nor boot IDs.
+   * Calls a tool over MCP, which knows neither choices nor boot IDs.
    * @param {string} name @param {object} args @param {import("./gateway.js").RequestOptions} options
    */
   async callTool(name, args, options) {
     const { signal } = options;
-    if (this.#user) throw cannotSwitch(this.#user);
     await this.checkUnchanged(signal);
     const result = await call(this, name, args, options).catch(async (error) => {
       throw await this.#lossOr(error, signal);
@@ -221,11 +212,13 @@ export class Front {
     if (this.failOnLoss) await this.currentBootId(signal);
   }
 
-  /** Returns undefined if the gateway or the tool server is too old to have one. @param {AbortSignal} [signal] */
+  /** @param {AbortSignal} [signal] */
   async currentBootId(signal) {
     const response = await this.open("GET", "/health", { signal });
     await response.json();
-    return response.headers["omnia-boot-id"]?.toString();
+    const bootId = response.headers["omnia-boot-id"];
+    if (bootId) return String(bootId);
+    throw new SandboxError("the response lacks the header Omnia-Boot-Id: have your proxy pass it on", "ProtocolError");
   }
 
   /**

@@ -65,7 +65,7 @@ export const mustExist = (url) => `${url}${url.includes("?") ? "&" : "?"}mustExi
 /**
  * @typedef {object} RequestOptions
  * @property {Record<string, string | undefined>} [headers]
- * @property {(stream: string | undefined, text: string) => unknown} [onProgress]
+ * @property {(text: string) => unknown} [onProgress]
  * @property {AbortSignal} [signal]
  */
 
@@ -92,7 +92,7 @@ export async function request(transport, url, method, params, { headers, onProgr
     for await (const message of messages(await send(transport, "POST", url, { headers: allHeaders, body, signal }))) {
       if (message.error) throw rpcError(message.error);
       result ??= message.result;
-      if (message.method === "notifications/progress") await onProgress?.(message.params._meta?.stream, message.params.message ?? "");
+      if (message.method === "notifications/progress") await onProgress?.(message.params.message ?? "");
       signal?.throwIfAborted();
     }
   } catch (error) {

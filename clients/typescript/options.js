@@ -1,48 +1,21 @@
 import { inspect } from "node:util";
 
-const warnings = new Set();
-
-/** Returns a message for each option that is not known. @param {object} options @param {string} names */
-function complaints(options, names) {
-  const known = names.split(" ");
-  const unknown = Object.entries(options).filter(([name, value]) => value !== undefined && !known.includes(name));
-  return unknown.map(([name]) => `the option "${name}" is not known here: give only ${known.join(", ")}`);
-}
-
 /**
  * Returns the options, or throws if one of them is not known. Ignoring it could ignore what the caller relies on.
  * @template {object} T
  * @param {T} options @param {string} names The known ones, separated by spaces.
  */
 export function checked(options, names) {
-  const [complaint] = complaints(options, names);
-  if (complaint) throw new TypeError(complaint);
-  return options;
-}
-
-/**
- * Returns the options, and warns once about each that is not known. It is for the calls that ignored such options
- * in the first release, whose programs must keep working.
- * @template {object} T
- * @param {string} call @param {T} options @param {string} names
- * @returns {Partial<T>}
- */
-export function tolerated(call, options, names) {
-  // A method that serves as a callback gets any value.
-  if (typeof options !== "object" || options === null) return {};
-  for (const complaint of complaints(options, names)) warnOnce(`${call}: ${complaint}`);
+  if (typeof options !== "object" || options === null) throw wrongOption("options", options, "an object");
+  const known = names.split(" ");
+  const unknown = Object.entries(options).find(([name, value]) => value !== undefined && !known.includes(name));
+  if (unknown) throw new TypeError(`the option "${unknown[0]}" is not known here: give only ${known.join(", ")}`);
   return options;
 }
 
 /** @param {string} name @param {unknown} value @param {string} remedy */
 export function wrongOption(name, value, remedy) {
   return new TypeError(`${name} is ${inspect(value).slice(0, 100)}: give ${remedy}`);
-}
-
-/** @param {string} warning */
-export function warnOnce(warning) {
-  if (!warnings.has(warning)) process.emitWarning(warning, { code: "OMNIA_SANDBOX_UNKNOWN_OPTION" });
-  warnings.add(warning);
 }
 
 /**

@@ -31,9 +31,9 @@ export async function startPlugin(flags) {
   const stderr = new Tail(1 << 20);
   child.stderr.on("data", (data) => stderr.add(data));
   const endedError = () => {
-    const said = stderr.text().trim();
-    const remedy = said.includes("--attached") ? ": upgrade the plugin" : "";
-    return misconfigured(`kubectl sandbox mcp has ended (${child.signalCode ?? child.exitCode}): ${said}${remedy}`);
+    return misconfigured(
+      `kubectl sandbox mcp has ended (${child.signalCode ?? child.exitCode}): ${stderr.text().trim()}`,
+    );
   };
 
   /** @type {string} */

@@ -1,16 +1,14 @@
 // Commands in the foreground.
 import { slackSeconds, within } from "./attempts.js";
 import { Interrupted, ToolError } from "./errors.js";
-import * as fallback from "./fallback.js";
 import { interrupted } from "./gateway.js";
 import { milliseconds, processConfig } from "./options.js";
 import { Output } from "./output.js";
 import * as processes from "./process.js";
 import { keptBytes } from "./tail.js";
 
-// The tool server can withhold all output but this much of its end. One without a boot ID is older.
+// The tool server can withhold all output but this much of its end.
 const maxTailBytes = 16 << 20;
-const olderMaxTailBytes = 1 << 20;
 // A caller that keeps no more than this accepts a gap in the output.
 const shortTailBytes = 1 << 20;
 // The timeout of a command whose call has none. That of the class is for MCP's clients, which give up much sooner.
@@ -59,7 +57,7 @@ async function runAsProcess(front, cmd, options) {
  */
 async function runOnce(front, cmd, options) {
   const { stdin, timeout, onStdout, onStderr, maxOutputBytes = keptBytes, signal } = options;
-  const fitsTail = maxOutputBytes <= (front.bootId ? maxTailBytes : olderMaxTailBytes);
+  const fitsTail = maxOutputBytes <= maxTailBytes;
   const request = {
     process: processConfig(cmd, options),
     timeoutMs: milliseconds(timeout ?? defaults.seconds),
@@ -68,13 +66,7 @@ async function runOnce(front, cmd, options) {
   };
   const input = stdin instanceof Uint8Array ? stdin : stdin && String(stdin);
   const messages = front.stream("/process.Process/Run", request, { input, signal, oneReason: true });
-  let first;
-  try {
-    first = await messages.next();
-  } catch (error) {
-    if (!fallback.isNeeded(error)) throw error;
-    return fallback.run(front, cmd, options);
-  }
+  const first = await messages.next();
   const output = new Output(maxOutputBytes, options.maxOutputBytes === undefined);
   let end;
   let inCallback = false;

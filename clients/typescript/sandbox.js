@@ -11,7 +11,7 @@ import { fork } from "./fork.js";
 import { Front } from "./front.js";
 import * as gateway from "./gateway.js";
 import { createGroup } from "./group.js";
-import { checked, tolerated, wrongOption } from "./options.js";
+import { checked, wrongOption } from "./options.js";
 import * as proposals from "./proposals.js";
 import { Pty } from "./pty.js";
 import * as snapshots from "./snapshots.js";
@@ -64,7 +64,7 @@ export class Sandbox {
    * @param {string} runtime @param {CreateOptions} [options]
    */
   static async create(runtime, options = {}) {
-    const given = tolerated("Sandbox.create", options, `${connectOptions} ${createOptions} ${settingOptions}`);
+    const given = checked(options, `${connectOptions} ${createOptions} ${settingOptions}`);
     const { envs, metadata, keepFor, endAfter, suspendAtEnd, timeout, failOnLoss = false, onProgress, signal } = given;
     const choices = choicesOf(given);
     if (given.snapshot !== undefined) choices.snapshot = snapshots.reference(given.snapshot);
@@ -120,7 +120,7 @@ export class Sandbox {
    * @param {string} runtime @param {string} session @param {ConnectOptions} [options]
    */
   static async connect(runtime, session, options = {}) {
-    const front = frontOf(runtime, session, tolerated("Sandbox.connect", options, connectOptions));
+    const front = frontOf(runtime, session, checked(options, connectOptions));
     const found = new Front(gateway.mustExist(front.url), front.transport);
     await new Acquisition(found, { timeout: options.timeout }).create();
     front.files = found.files;
@@ -328,7 +328,7 @@ export class Sandbox {
    * @returns {Promise<ToolResult>}
    */
   async call(tool, args = {}, options = {}) {
-    const { signal, timeout = callSeconds } = tolerated("sandbox.call", options, "signal timeout");
+    const { signal, timeout = callSeconds } = checked(options, "signal timeout");
     return within(timeout, (signal) => this.#front.callTool(tool, args, { signal }), signal);
   }
 
@@ -356,7 +356,7 @@ export class Sandbox {
    * @param {{now?: boolean}} [options]
    */
   async kill(options = {}) {
-    const { now } = tolerated("sandbox.kill", options, "now");
+    const { now } = checked(options, "now");
     this.#killed = true;
     await retry(() => (now ? this.#front.api("end", {}) : gateway.release(this.#front)));
     this.#front.forgetToken();
@@ -365,7 +365,7 @@ export class Sandbox {
   async [Symbol.asyncDispose]() {
     if (this.#killed) return this.kill();
     const info = await retry(() => this.#front.api("info", {})).catch((error) => {
-      if (error instanceof Ended || error.reason === "Unsupported") return {};
+      if (error instanceof Ended) return {};
       throw error;
     });
     if (info.state !== "Suspended") await (info.suspendAtEnd ? this.suspend() : this.kill());

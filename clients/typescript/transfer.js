@@ -16,7 +16,7 @@ const types = { FILE_TYPE_FILE: "file", FILE_TYPE_DIRECTORY: "directory" };
 const loadArchive = () => import("./archive.js");
 
 /** @param {string} path @param {number} maxBytes */
-export function tooLarge(path, maxBytes) {
+function tooLarge(path, maxBytes) {
   const remedy = "give a larger maxBytes, or read a part with a command";
   return new SandboxError(`${path} has more than ${maxBytes} bytes: ${remedy}`, "TooLarge");
 }

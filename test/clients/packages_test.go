@@ -46,7 +46,7 @@ func newPackageNamespace(t *testing.T, initFlags ...string) *harness.Namespace {
 
 func TestPython_OwnTests(t *testing.T) {
 	t.Parallel()
-	const script = "cd clients/python; TEST_REAL_GATEWAY=1 python3 -m unittest -v test_*.py tests/test_*.py"
+	const script = "cd clients/python; python3 -m unittest -v test_*.py tests/test_*.py"
 	runPythonTests(t, newPackageNamespace(t), script)
 }
 
@@ -66,7 +66,7 @@ func TestPython_NestAsyncioOnTheNewestPython(t *testing.T) {
 
 func TestTypeScript_OwnTests(t *testing.T) {
 	t.Parallel()
-	const script = "cd clients/typescript; TEST_REAL_GATEWAY=1 node --test --test-reporter=spec *.test.js test/*.test.js"
+	const script = "cd clients/typescript; node --test --test-reporter=spec *.test.js test/*.test.js"
 	runNodeTests(t, newPackageNamespace(t), script)
 }
 

@@ -1,4 +1,4 @@
-"""Waits for a sandbox, with a gateway of this release or an earlier one."""
+"""Waits for a sandbox, and ends those that a failed call has created."""
 
 from __future__ import annotations
 
@@ -13,7 +13,6 @@ from ._errors import Ended, SandboxError
 from ._output import OnText
 from ._transport import mcp
 from ._transport.front import Front, retry
-from ._transport.refusals import NoRoute
 from ._transport.wait import IN_FLIGHT_SECONDS, Wait
 
 # How long the gateway holds a request before it says what the sandbox waits for: the first one, and each later one.
@@ -39,18 +38,11 @@ class Acquisition:
         self._poll_seconds = FIRST_POLL_SECONDS
 
     async def create(self, body: Mapping[str, object]) -> None:
-        """Fails unless the answer confirms the settings of the front. An empty body works with every gateway."""
-        settings = self._front.settings
-        answer = {}
-        try:
-            answer = await self._wait.repeat(partial(self._poll, body))
-        except _OlderGateway as error:
-            if settings:
-                raise _unconfirmed(_settings.unconfirmed(settings, {})) from error
-            if body:
-                await self._wait.repeat(partial(self._front.api, "acquire", body, self._headers, self._wait.deadline))
-        if option := _settings.unconfirmed(settings, answer):
-            raise _unconfirmed(option)
+        """Fails unless the answer confirms the settings of the front."""
+        answer = await self._wait.repeat(partial(self._poll, body))
+        if option := _settings.unconfirmed(self._front.settings, answer):
+            message = f"the gateway did not confirm {option}, because it or the server is too old: upgrade them"
+            raise SandboxError(f"{message}, or leave {option} out", "Unsupported")
         self._front.files.id = answer.get("filesID")
         if "hosts" in (answer.get("settings") or {}):
             self._front.hosts = _settings.KnownHosts(answer.get("claimUID"), _settings.hosts_in(answer))
@@ -68,33 +60,19 @@ class Acquisition:
                 {},
                 self._wait.deadline,
                 self._headers,
-                lambda _, text: self._wait.report(text),
+                self._wait.report,
             )
         )
 
     async def fail_on_loss(self) -> None:
         """Ties the front to the tool server that runs now."""
-        boot_id = await self._wait.repeat(partial(self._front.current_boot_id, self._wait.deadline))
-        if not boot_id:
-            raise _unconfirmed("fail_on_loss")
-        self._front.boot_id = boot_id
+        self._front.boot_id = await self._wait.repeat(partial(self._front.current_boot_id, self._wait.deadline))
         self._front.fail_on_loss = True
 
     async def _poll(self, body: Mapping[str, object]) -> Any:
         seconds, deadline = self._wait.next_poll(self._poll_seconds)
         self._poll_seconds = POLL_SECONDS
-        try:
-            return await self._front.api("acquire", {**body, "waitSeconds": seconds}, self._headers, deadline)
-        except SandboxError as error:
-            # The releases that refuse the field no longer change their words. Those before them lack the route.
-            refused = error.reason == "BadRequest" and "unknown field" in str(error)
-            if refused or isinstance(error, NoRoute):
-                raise _OlderGateway(str(error)) from None
-            raise
-
-
-class _OlderGateway(Exception):
-    """The gateway does not know waitSeconds, and has created nothing."""
+        return await self._front.api("acquire", {**body, "waitSeconds": seconds}, self._headers, deadline)
 
 
 async def discard(front: Front, broken_off: bool) -> None:
@@ -129,8 +107,3 @@ async def end_all(fronts: Iterable[Front]) -> None:
     for error in await asyncio.gather(*map(end, fronts), return_exceptions=True):
         if error:
             raise error
-
-
-def _unconfirmed(option: str | None) -> SandboxError:
-    message = f"the gateway did not confirm {option}, because it or the server is too old: upgrade them"
-    return SandboxError(f"{message}, or leave {option} out", "Unsupported")

@@ -33,7 +33,6 @@ from ._snapshots import SNAPSHOT_SECONDS, Snapshot, Take
 from ._transport import mcp
 from ._transport.front import Front, retry
 from ._transport.http import after
-from ._transport.refusals import NoRoute
 from ._transport.wait import check_progress
 
 Self = TypeVar("Self", bound="AsyncSandbox")
@@ -491,7 +490,7 @@ class AsyncSandbox:
             return False
         try:
             info: Mapping[str, object] = {}
-            with suppress(Ended, NoRoute):
+            with suppress(Ended):
                 info = await self._api("info")
             if info.get("state") == "Suspended":
                 return True

@@ -103,8 +103,7 @@ class Build:
             raise NotReady(f"the request for build {self._id} is still on its way", "NotReady")
 
     async def _start(self, file: Path, dockerfile: Mapping[str, object], options: Mapping[str, object]) -> Any:
-        given = {name: value for name, value in dockerfile.items() if value}  # An older gateway refuses newer fields.
-        request = {**options, "id": self._id, "dockerfile": {**given, "text": _read_dockerfile(file)}}
+        request = {**options, "id": self._id, "dockerfile": {**dockerfile, "text": _read_dockerfile(file)}}
         return await self._call("build", request)
 
     async def _upload(self, folder: Path, file: Path, sources: Sequence[str]) -> str:

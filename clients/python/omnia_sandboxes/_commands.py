@@ -10,7 +10,6 @@ from collections.abc import Mapping, Sequence
 from contextlib import closing, suppress
 from typing import Any, Literal, overload
 
-from . import _fallback
 from ._blocking import clean_up
 from ._errors import Interrupted, SandboxError, ToolError, interrupted, wrong_option
 from ._output import KEPT_BYTES, OnText, Transcript
@@ -27,9 +26,8 @@ SLACK_SECONDS = 120
 DEFAULT_COMMAND_SECONDS = 30 * 60
 # No class has a longer default timeout.
 MAX_COMMAND_SECONDS = 3600
-# The tool server can withhold all output but this much of its end. One without a boot ID is older.
+# The tool server can withhold all output but this much of its end.
 MAX_TAIL_BYTES = 16 << 20
-OLDER_MAX_TAIL_BYTES = 1 << 20
 # A caller that keeps no more than this accepts a gap in the output.
 SHORT_TAIL_BYTES = 1 << 20
 
@@ -217,15 +215,10 @@ async def _run(
         request = _request(cmd, cwd, envs, seconds)
     except SandboxError as error:  # Wrong arguments are a ToolError, whichever side finds them.
         raise ToolError(str(error), "ToolError") from None
-    max_tail_bytes = MAX_TAIL_BYTES if front.boot_id else OLDER_MAX_TAIL_BYTES
-    if not on_stdout and not on_stderr and kept <= max_tail_bytes:
+    if not on_stdout and not on_stderr and kept <= MAX_TAIL_BYTES:
         request["tailBytes"] = kept
     deadline = after(seconds + SLACK_SECONDS)
-    stream = None
-    with _fallback.unless_unsupported():  # not around the callbacks, whose errors would run the command again
-        stream = await front.stream(SERVICE + "Run", request, stdin, deadline=deadline, read_error=basic_error)
-    if stream is None:
-        return await _fallback.run(front, cmd, cwd, envs, timeout, stdin, on_stdout, on_stderr, kept, deadline)
+    stream = await front.stream(SERVICE + "Run", request, stdin, deadline=deadline, read_error=basic_error)
     transcript = Transcript(kept)
     transcript.whole = max_output_bytes is None
     with closing(stream):

@@ -15,13 +15,13 @@ from itertools import chain
 from pathlib import Path
 from typing import IO, Any, Literal, overload
 
-from . import _archive, _fallback
+from . import _archive
 from ._blocking import in_thread, wait
 from ._errors import Interrupted, SandboxError, ToolError
 from ._results import Entry, EntryType, FileEvent, parse_time
 from ._transport.front import Front, Stream, retry
 from ._transport.http import PIECE_BYTES, Response, after
-from ._transport.refusals import ReadError, basic_error, file_error
+from ._transport.refusals import ReadError, basic_error, tool_error, watch_error
 
 SERVICE = "/filesystem.Filesystem/"
 TYPES: dict[str, EntryType] = {"FILE_TYPE_FILE": "file", "FILE_TYPE_DIRECTORY": "directory"}
@@ -48,7 +48,7 @@ class Download:
         path: str,
         max_bytes: int,
         deadline: float = math.inf,
-        read_error: ReadError = file_error,
+        read_error: ReadError = tool_error,
     ) -> Download:
         response = await front.open("GET", "/files", {"path": path}, deadline=deadline, read_error=read_error)
         return cls(response, path, max_bytes)
@@ -58,7 +58,8 @@ class Download:
         piece = await self._response.read()
         self._size += len(piece)
         if max(self._size, self._response.content_length or 0) > self._max_bytes:
-            raise _fallback.too_large(self._path, self._max_bytes)
+            remedy = "give a larger max_bytes, or read a part with a command"
+            raise SandboxError(f"{self._path} has more than {self._max_bytes} bytes: {remedy}", "TooLarge")
         return piece
 
 
@@ -115,10 +116,7 @@ class AsyncFiles:
         if not isinstance(data, (str, bytes, bytearray, memoryview)):
             return await _post(front, "/files", {"path": path}, _pieces(partial(data.read, PIECE_BYTES)))
         content = data.encode() if isinstance(data, str) else bytes(data)
-        deadline = after(FILE_SECONDS)
-        with _fallback.unless_unsupported():
-            return await _post(front, "/files", {"path": path}, content, deadline, basic_error)
-        await _fallback.write(front, path, content, deadline)
+        await _post(front, "/files", {"path": path}, content, after(FILE_SECONDS), basic_error)
 
     async def upload(self, local: str | os.PathLike[str], path: str, *, user: str | None = None) -> None:
         """Copies a local file to a path, or what is in a local folder into a folder. See Files.upload."""
@@ -144,7 +142,7 @@ class AsyncFiles:
         front = self._front.as_user(user)
         entry = await _entry(front, "Stat", path=path)
         if TYPES.get(entry.get("type", "")) == "directory":
-            with await front.open("GET", "/archive", {"path": path}, read_error=file_error) as response:
+            with await front.open("GET", "/archive", {"path": path}) as response:
                 return await _unpack(response, Path(local), max_bytes, max_entries, entry["mode"])
         # Of a link, the entry describes the link itself.
         mode = 0o644 if entry.get("isSymlink") else entry["mode"]
@@ -187,12 +185,12 @@ class AsyncFiles:
         with _timing_out(deadline):
             request = {"path": path, "recursive": recursive}
             stream = await self._front.as_user(user).stream(SERVICE + "WatchDir", request, deadline=deadline)
-            await stream.next(file_error)  # It says that the folder is watched.
+            await stream.next(watch_error)  # It says that the folder is watched.
         return AsyncWatch(stream, deadline)
 
     async def list(self, path: str = ".", depth: int = 1, *, user: str | None = None) -> builtins.list[Entry]:
         """Lists a folder, up to 8 levels deep."""
-        result = await retry(lambda: _call(self._front.as_user(user), "List", "list_files", path=path, depth=depth))
+        result = await retry(lambda: _call(self._front.as_user(user), "List", path=path, depth=depth))
         if result["truncated"]:
             message = f"{path} has too many entries for one list: give a smaller depth, or run find"
             raise SandboxError(message, "TooManyEntries")
@@ -204,7 +202,7 @@ class AsyncFiles:
     async def exists(self, path: str, *, user: str | None = None) -> bool:
         """Reports whether a file or folder exists. It follows symbolic links."""
         try:
-            found = await retry(lambda: _call(self._front.as_user(user), "Stat", "list_files", path=path))
+            found = await retry(lambda: _call(self._front.as_user(user), "Stat", path=path))
         except (FileNotFoundError, NotADirectoryError):
             return False
         # A link has the type of its target, if that exists.
@@ -212,7 +210,7 @@ class AsyncFiles:
 
     async def remove(self, path: str, recursive: bool = False, *, user: str | None = None) -> None:
         """Removes a file or an empty folder. With recursive, it removes a folder and its content."""
-        await _call(self._front.as_user(user), "Delete", "remove_file", path=path, recursive=recursive)
+        await _call(self._front.as_user(user), "Delete", path=path, recursive=recursive)
 
 
 class AsyncWatch:
@@ -250,25 +248,20 @@ class AsyncWatch:
         await self.close()
 
 
-async def _call(front: Front, method: str, fallback_tool: str, **message: object) -> Any:
-    deadline = after(FILE_SECONDS)
-    with _fallback.unless_unsupported():
-        return await front.call(SERVICE + method, message, deadline=deadline, read_error=basic_error)
-    return await _fallback.file_tool(front, fallback_tool, deadline, **message)
+async def _call(front: Front, method: str, **message: object) -> Any:
+    return await front.call(SERVICE + method, message, deadline=after(FILE_SECONDS), read_error=basic_error)
 
 
 async def _entry(front: Front, method: str, **message: str) -> Any:
-    return (await front.call(SERVICE + method, message, read_error=file_error))["entry"]
+    return (await front.call(SERVICE + method, message))["entry"]
 
 
 async def _read(front: Front, path: str, max_bytes: int, deadline: float) -> bytes:
-    with _fallback.unless_unsupported():
-        pieces = []
-        with closing(await Download.open(front, path, max_bytes, deadline, basic_error)) as content:
-            while piece := await content.read():
-                pieces.append(piece)
-        return b"".join(pieces)
-    return await _fallback.read(front, path, max_bytes, deadline)
+    pieces = []
+    with closing(await Download.open(front, path, max_bytes, deadline, basic_error)) as content:
+        while piece := await content.read():
+            pieces.append(piece)
+    return b"".join(pieces)
 
 
 async def _post(
@@ -277,7 +270,7 @@ async def _post(
     query: Mapping[str, object],
     body: bytes | AsyncIterator[bytes],
     deadline: float = math.inf,
-    read_error: ReadError = file_error,
+    read_error: ReadError = tool_error,
 ) -> None:
     kind = "application/octet-stream"
     response = await front.open("POST", route, query, body, kind, deadline=deadline, read_error=read_error)

@@ -16,7 +16,7 @@ from ._transport.front import Front
 class SandboxInfo:
     """session, sandbox and instance are what Sandbox.connect takes. state is "starting", "running" or "suspended".
 
-    cpu is in cores, and memory and disk are in MiB. They are None without a limit, as image is with an older server.
+    cpu is in cores, and memory and disk are in MiB. They are None without a limit.
     network is False if the sandbox was created with network=False. claim is the name of its SandboxClaim.
     keep_until and end_at are the times that keep_for and end_after have set.
     retained_until is when a suspended sandbox is deleted with its files, unless it is resumed before.

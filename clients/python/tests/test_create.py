@@ -1,4 +1,4 @@
-"""What create, users and boot IDs do when the other side is older, busy or replaced, against a scripted server."""
+"""What create, users and boot IDs do when the other side is busy or replaced, against a scripted server."""
 
 import asyncio
 import json
@@ -42,7 +42,6 @@ def events(*messages, last=None):
     return 200, b"".join(frame({"event": message}) for message in messages) + frame(last or {}, 2), {}
 
 
-UNKNOWN_FIELD = refusal(400, "BadRequest", 'reading the body: json: unknown field "waitSeconds"')
 START, END = {"start": {"pid": 2}}, {"end": {"exitCode": 0}}
 
 
@@ -60,6 +59,7 @@ class Scripted(BaseHTTPRequestHandler):
 
     def answer_for(self, body):
         self.server.requests.append((self.path, body))
+        self.server.headers.append(self.headers)
         return self.server.answers.pop(0) if self.server.answers else ok(result={})
 
     def do_POST(self):
@@ -91,6 +91,7 @@ class CreateTest(unittest.TestCase):
     def script(self, *answers):
         self.server.answers = list(answers)
         self.server.requests = []
+        self.server.headers = []
 
     def create(self, *answers, **options):
         self.script(*answers)
@@ -172,18 +173,23 @@ class CreateTest(unittest.TestCase):
         self.assertRaisesRegex(SandboxError, "did not confirm network", self.create, ok(), session="s", network=False)
         self.assertEqual(self.routes(), ["/api/acquire"])
 
-    def test_an_older_gateway_serves_the_older_options_and_no_others(self):
-        for answer in (UNKNOWN_FIELD, NO_ROUTE):
-            self.create(answer)
-            self.assertEqual(self.routes(), ["/api/acquire", "/mcp"])
-            self.assertRaisesRegex(SandboxError, "did not confirm cpu", self.create, answer, cpu=2, session="s")
-            self.assertEqual(self.routes(), ["/api/acquire"])
-        self.create(UNKNOWN_FIELD, envs={"A": "b"}, end_after=60)
-        self.assertEqual(set(self.body(1)), {"settings", "endAfterSeconds"})
-        self.assertEqual(set(self.body(1)["settings"]), {"variables", "metadata", "suspendAtEnd"})
+    def test_only_create_may_make_a_sandbox_and_declare_a_mount(self):
+        mount = {"mount_role": "r", "mount_id": "i", "replaces_session": "o", "delegation": "d"}
+        sandbox = self.create(session="s", sandbox="py", instance="a", **mount)
+        sandbox.call("tool")
+        route = "/team/agent/s/py?instance=a"
+        paths = [path for path, _ in self.server.requests]
+        self.assertEqual(paths, [f"/api/acquire{route}", f"/mcp{route}", f"/mcp{route}&mustExist=true"])
+        names = "Omnia-Mount-Role", "Omnia-Mount-Id", "Omnia-Replaces-Session", "X-Omnia-Delegation"
+        for name, value in zip(names, mount.values(), strict=True):
+            self.assertEqual([headers[name] for headers in self.server.headers], [value, value, None])
+
+    def test_kill_leaves_other_instances_alone(self):
+        self.create(session="s").kill()
+        self.assertEqual(self.server.requests[-1][0], "/mcp/team/agent/s?instance=default")
 
     def test_fail_on_loss_needs_a_boot_id(self):
-        with self.assertRaisesRegex(SandboxError, "did not confirm fail_on_loss"):
+        with self.assertRaisesRegex(SandboxError, "lacks the header Omnia-Boot-Id"):
             self.create(ok(), ok(result={}), ok(token="t"), ok(), fail_on_loss=True)
         self.assertEqual(self.routes()[-2:], ["/health", "/api/end"])
 
@@ -209,7 +215,12 @@ class CreateTest(unittest.TestCase):
             self.assertRaisesRegex(kind, "1 seconds: why", self.create, answer, HANG, timeout=1, session="s")
 
     def test_refusals_have_their_types(self):
-        kinds = {"ImageNotFound": ImageNotFound, "SettingNotPermitted": Forbidden, "FullRootNotAllowed": Forbidden}
+        kinds = {
+            "ImageNotFound": ImageNotFound,
+            "SettingNotPermitted": Forbidden,
+            "FullRootNotAllowed": Forbidden,
+            "MaxConcurrent": Limit,
+        }
         for reason, kind in kinds.items():
             with self.assertRaises(kind) as raised:
                 self.create(refusal(403, reason), **CHOICES)
@@ -232,9 +243,6 @@ class CreateTest(unittest.TestCase):
             self.script(ok(token="t"))
             self.assertRaisesRegex(Ended, "no longer has the image", action)
             self.assertEqual(self.routes(), ["/api/acquire"])
-        self.script(refusal(422, "NoToolServer"), ok())
-        self.assertRaisesRegex(Ended, "no longer has the image", sandbox.files.write, "file", "")
-        self.assertNotIn("/mcp", self.routes())
 
     def test_a_user_is_sent_only_if_it_is_confirmed(self):
         for info in ({"fullRoot": True}, {"user": "app"}):
@@ -243,7 +251,7 @@ class CreateTest(unittest.TestCase):
             sandbox.commands.run("true", user="app")
             sandbox.commands.run("true")
             self.assertEqual([path.partition("?")[2] for path, _ in self.server.requests[1:]], ["username=app", ""])
-        for answer in (ok(token="t", info={"user": "other"}), ok(token="t"), NO_ROUTE, refusal(422, "NoToolServer")):
+        for answer in (ok(token="t", info={"user": "other"}), ok(token="t")):
             for action in (lambda s: s.commands.run("true", user="app"), lambda s: s.files.read("a", user="app")):
                 sandbox = self.create()
                 self.script(answer)
@@ -251,11 +259,13 @@ class CreateTest(unittest.TestCase):
                     action(sandbox)
                 self.assertEqual((raised.exception.reason, self.routes()), ("UserUnsupported", ["/api/acquire"]))
 
-    def test_the_fallback_changes_no_bytes(self):
+    def test_without_a_tool_server_only_the_images_own_tools_work(self):
         sandbox = self.create()
-        self.script(NO_ROUTE)
-        self.assertRaisesRegex(SandboxError, "only UTF-8", sandbox.commands.run, "cat", stdin=b"\xff")
-        self.assertEqual(self.routes(), ["/api/acquire"])
+        self.script(refusal(422, "NoToolServer"))
+        with self.assertRaises(SandboxError) as raised:
+            sandbox.commands.run("true")
+        sandbox.call("tool")
+        self.assertEqual((raised.exception.reason, self.routes()), ("NoToolServer", ["/api/acquire", "/mcp"]))
 
     def test_a_gap_in_the_output_is_an_error_unless_only_a_short_end_is_kept(self):
         answers = ok(token="t"), events(START), ok(state="Running"), events({"start": {"pid": 2, "missed": 7}}, END)

@@ -174,8 +174,7 @@ class Programs(Case):
             import signal
             signal.signal(signal.SIGINT, signal.default_int_handler)
             try:
-                # The fake gateway notices a disconnect only when it writes.
-                command = "echo $$ >pid; echo begun; while echo >&2; do sleep 0.05; done"
+                command = "echo $$ >pid; echo begun; exec tail -f /dev/null"
                 sandbox.commands.run(command, on_stdout=lambda text: os.write(1, text.encode()))
             except KeyboardInterrupt:
                 print(sandbox.commands.run("while kill -0 $(cat pid); do sleep 0.02; done").timed_out)

@@ -20,7 +20,7 @@ from omnia_sandboxes import (
     SnapshotNotFound,
 )
 
-from .test_create import END, HANG, HANG_UP, NO_ROUTE, START, UNKNOWN_FIELD, Scripted, Server, events, ok, refusal
+from .test_create import END, HANG, HANG_UP, NO_ROUTE, START, Scripted, Server, events, ok, refusal
 
 ITEM = {
     "id": "snap-1",
@@ -190,7 +190,7 @@ class Snapshots(Case):
         self.assertEqual(self.paths("snapshots") + self.paths("delete-snapshot"), ["agent"] * 3)
 
     def test_create_never_returns_a_sandbox_without_the_snapshot(self):
-        for answer in (ok(), ok(settings={"snapshot": "other"}), UNKNOWN_FIELD, NO_ROUTE):
+        for answer in (ok(), ok(settings={"snapshot": "other"})):
             self.script(acquire=[answer])
             with self.assertRaisesRegex(SandboxError, "did not confirm snapshot") as raised:
                 self.create(snapshot="base")

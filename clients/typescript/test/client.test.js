@@ -1,4 +1,4 @@
-// Clients against the fake gateway or the real one. Only the real one comes with a kubeconfig and the plugin.
+// Clients against the real gateway that test/clients provides, with its kubeconfig and the plugin.
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -12,7 +12,6 @@ import tls from "node:tls";
 import { Client, Forbidden, Sandbox } from "omnia-sandboxes";
 
 const { OMNIA_SANDBOX_GATEWAY: url, OMNIA_SANDBOX_TOKEN: token, OMNIA_SANDBOX_NAMESPACE: namespace } = process.env;
-const real = "TEST_REAL_GATEWAY" in process.env ? test : () => {};
 const local = fs.mkdtempSync(`${tmpdir()}/client-`);
 after(() => fs.rmSync(local, { recursive: true }));
 
@@ -70,6 +69,23 @@ test("wrong settings are named", async () => {
   }
 });
 
+test("the token file is read for every call", async () => {
+  const tokenFile = `${local}/rotated`;
+  const client = new Client({ tokenFile });
+  fs.writeFileSync(tokenFile, "wrong\n");
+  await assert.rejects(Sandbox.create("agent", { client }), Forbidden);
+  fs.writeFileSync(tokenFile, `${token}\n`);
+  await using sandbox = await Sandbox.create("agent", { client });
+  assert.deepEqual(sandbox.mcpHeaders(), { Authorization: `Bearer ${token}` });
+});
+
+const inPod = fs.existsSync("/var/run/secrets/kubernetes.io/serviceaccount/namespace");
+test("outside a pod, the namespace is the token's", { skip: inPod }, async (t) => {
+  setVariable(t, "OMNIA_SANDBOX_NAMESPACE", "");
+  assert.equal(await greet(), "hello");
+  await assert.rejects(greet(new Client({ token: "opaque" })), /OMNIA_SANDBOX_NAMESPACE/);
+});
+
 test("closing one client leaves the others", async () => {
   const [closed, open] = [new Client(), new Client()];
   const sandbox = await Sandbox.create("agent", { client: closed });
@@ -78,7 +94,7 @@ test("closing one client leaves the others", async () => {
   assert.deepEqual([await greet(open), await greet()], ["hello", "hello"]);
 });
 
-real("two clients have a credential each", async () => {
+test("two clients have a credential each", async () => {
   const [good, bad] = await Promise.allSettled([greet(new Client()), greet(new Client({ token: "wrong" }))]);
   assert.equal(good.value, "hello");
   assert.ok(bad.reason instanceof Forbidden, bad.reason);
@@ -105,7 +121,7 @@ test("only the client with caFile trusts a private authority", async (t) => {
   await assert.rejects(greet(new Client({ url: secure })), { reason: "Configuration", message: /caFile/ });
 });
 
-real("fromKubeconfig needs no variable, and close ends the plugin", async (t) => {
+test("fromKubeconfig needs no variable, and close ends the plugin", async (t) => {
   for (const name of ["GATEWAY", "TOKEN", "NAMESPACE"]) setVariable(t, `OMNIA_SANDBOX_${name}`, "");
   const client = await Client.fromKubeconfig({ namespace });
   const sandbox = await Sandbox.create("agent", { client });
@@ -116,7 +132,7 @@ real("fromKubeconfig needs no variable, and close ends the plugin", async (t) =>
   await untilClosed(sandbox.mcpUrl);
 });
 
-real("the plugin survives Ctrl-C, and ends with a program that does not close it", async () => {
+test("the plugin survives Ctrl-C, and ends with a program that does not close it", async () => {
   const program = `import { Client, Sandbox } from "omnia-sandboxes";
     const client = await Client.fromKubeconfig({ namespace: "${namespace}" });
     const sandbox = await Sandbox.create("agent", { client });
@@ -131,7 +147,7 @@ real("the plugin survives Ctrl-C, and ends with a program that does not close it
   await untilClosed(String(address).trim());
 });
 
-real("the plugin's complaint is the message", async () => {
+test("the plugin's complaint is the message", async () => {
   await assert.rejects(Client.fromKubeconfig({ context: "absent" }), { reason: "Configuration", message: /absent/ });
 });
 
@@ -143,7 +159,6 @@ test("kubectl runs the plugin if that is not on the PATH", async (t) => {
 
 for (const [situation, name, script, message] of [
   ["is missing", "other", "", /put kubectl-sandbox on the PATH/],
-  ["is too old", "kubectl-sandbox", "echo unknown flag: --attached >&2; exit 1", /upgrade the plugin/],
   ["prints something else", "kubectl-sandbox", "echo hello; read -r line", /did not print its address/],
 ]) {
   test(`a plugin that ${situation} is a Configuration error`, async (t) => {

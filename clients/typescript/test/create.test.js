@@ -1,6 +1,7 @@
-// What create, users and boot IDs do when the other side is older, busy or replaced, against a scripted server.
+// What create, users and boot IDs do when the other side is busy or replaced, against a scripted server.
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import http from "node:http";
 import { buffer } from "node:stream/consumers";
 import { after, test } from "node:test";
@@ -29,15 +30,13 @@ const events =
     }
     response.end();
   };
-const noRoute = (response) => response.writeHead(404).end();
-const unknownField = refusal(400, "BadRequest", 'reading the body: json: unknown field "waitSeconds"');
 const start = { start: { pid: 2 } };
 const end = { end: { exitCode: 0 } };
 
 let answers = [];
 let requests = [];
 const server = http.createServer(async (request, response) => {
-  requests.push({ url: request.url, body: await buffer(request) });
+  requests.push({ url: request.url, headers: request.headers, body: await buffer(request) });
   (answers.shift() ?? ok({ result: {} }))(response);
 });
 await once(server.listen(0, "127.0.0.1").unref(), "listening");
@@ -122,19 +121,52 @@ test("a setting that is not confirmed fails, and ends the sandbox of a random se
   assert.deepEqual(routes(), ["/api/acquire"]);
 });
 
-test("an older gateway serves the older options and no others", async () => {
-  for (const answer of [unknownField, noRoute]) {
-    await create({}, answer);
-    assert.deepEqual(routes(), ["/api/acquire", "/mcp"]);
-    await assert.rejects(create({ cpu: 2, session: "s" }, answer), { reason: "Unsupported", message: /confirm cpu/ });
+test("only create may make a sandbox and declare a mount", async () => {
+  const mount = { mountRole: "r", mountId: "i", replacesSession: "o", delegation: "d" };
+  const sandbox = await create({ session: "s", sandbox: "py", instance: "a", ...mount });
+  await sandbox.call("tool");
+  const route = "/team/agent/s/py?instance=a";
+  const urls = requests.map(({ url }) => url);
+  assert.deepEqual(urls, [`/api/acquire${route}`, `/mcp${route}`, `/mcp${route}&mustExist=true`]);
+  const names = ["omnia-mount-role", "omnia-mount-id", "omnia-replaces-session", "x-omnia-delegation"];
+  const sent = requests.map(({ headers }) => names.flatMap((name) => headers[name] ?? []));
+  assert.deepEqual(sent, [Object.values(mount), Object.values(mount), []]);
+});
+
+test("kill leaves other instances alone", async () => {
+  await (await create({ session: "s" })).kill();
+  assert.equal(requests.at(-1).url, "/mcp/team/agent/s?instance=default");
+});
+
+test("a create that times out ends only a random session", async () => {
+  for (const session of [undefined, "named"]) {
+    await assert.rejects(
+      create({ session, timeout: 0.3 }, (response) => response.flushHeaders()),
+      { name: "NotReady" },
+    );
+    assert.equal(routes().includes("/api/end"), !session);
+  }
+});
+
+test("a refusal has its type, and is not repeated", async () => {
+  const sandbox = await create({});
+  for (const { step, error, reason, retryAfter } of JSON.parse(readFileSync("../test/refusals.json"))) {
+    const expected = { name: error, reason, retryAfter, message: /refused/ };
+    const plain = (response) => response.writeHead(step.status, step.headers).end(step.body);
+    const content = [{ type: "text", text: "refused" }];
+    script(step.status ? plain : ok({ result: { isError: true, content, _meta: { "sandbox.omnia/reason": reason } } }));
+    await assert.rejects(sandbox.call("tool"), expected);
+    assert.deepEqual(routes(), ["/mcp"]);
+
+    if (reason === "NotFound") continue; // A missing route of the API has the reason Unsupported.
+    script(step.status ? plain : refusal(400, reason));
+    await assert.rejects(sandbox.commands.run("true"), expected);
     assert.deepEqual(routes(), ["/api/acquire"]);
   }
-  await create({ envs: { A: "b" }, endAfter: 60 }, unknownField);
-  assert.deepEqual(bodies()[1], { settings: { variables: { A: "b" } }, endAfterSeconds: 60 });
 });
 
 test("failOnLoss needs a boot ID", async () => {
-  await assert.rejects(create({ failOnLoss: true }), /did not confirm failOnLoss/);
+  await assert.rejects(create({ failOnLoss: true }), /lacks the header Omnia-Boot-Id/);
   assert.deepEqual(routes().slice(-2), ["/health", "/api/end"]);
 });
 
@@ -175,7 +207,12 @@ test("a timeout says what the sandbox waited for", async () => {
 });
 
 test("refusals have their types", async () => {
-  const names = { ImageNotFound: "ImageNotFound", SettingNotPermitted: "Forbidden", FullRootNotAllowed: "Forbidden" };
+  const names = {
+    ImageNotFound: "ImageNotFound",
+    SettingNotPermitted: "Forbidden",
+    FullRootNotAllowed: "Forbidden",
+    MaxConcurrent: "Limit",
+  };
   for (const [reason, name] of Object.entries(names)) {
     await assert.rejects(create(choices, refusal(403, reason)), { name, reason });
   }
@@ -198,9 +235,6 @@ test("a sandbox without the settings is not used", async () => {
     await assert.rejects(action(), ended);
     assert.deepEqual(routes(), ["/api/acquire"]);
   }
-  script(refusal(422, "NoToolServer"));
-  await assert.rejects(sandbox.files.write("file", ""), ended);
-  assert.deepEqual(routes(), ["/api/acquire", "/api/acquire"]);
 });
 
 test("a user is sent only if it is confirmed", async () => {
@@ -215,7 +249,7 @@ test("a user is sent only if it is confirmed", async () => {
       ["username=app", ""],
     );
   }
-  for (const answer of [ok({ info: { user: "other" } }), ok({ token: "t" }), noRoute, refusal(422, "NoToolServer")]) {
+  for (const answer of [ok({ info: { user: "other" } }), ok({ token: "t" })]) {
     for (const action of [(s) => s.commands.run("true", { user }), (s) => s.files.read("a", { user })]) {
       const sandbox = await create({});
       script(answer);
@@ -225,11 +259,12 @@ test("a user is sent only if it is confirmed", async () => {
   }
 });
 
-test("the fallback changes no bytes", async () => {
-  const { commands } = await create({});
-  script(noRoute);
-  await assert.rejects(commands.run("cat", { stdin: Uint8Array.of(255) }), /only UTF-8/);
-  assert.deepEqual(routes(), ["/api/acquire"]);
+test("without a tool server, only the image's own tools work", async () => {
+  const sandbox = await create({});
+  script(refusal(422, "NoToolServer"));
+  await assert.rejects(sandbox.commands.run("true"), { reason: "NoToolServer" });
+  await sandbox.call("tool");
+  assert.deepEqual(routes(), ["/api/acquire", "/mcp"]);
 });
 
 test("a gap in the output is an error if more than the default is kept", async () => {

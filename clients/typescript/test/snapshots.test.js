@@ -149,8 +149,7 @@ test("listSnapshots reads all pages, and deleteSnapshot takes the ID of a snapsh
 });
 
 test("create never returns a sandbox without the snapshot", async () => {
-  const unknownField = refusal(400, "BadRequest", 'reading the body: json: unknown field "snapshot"');
-  for (const answer of [ok({}), ok({ settings: { snapshot: "other" } }), unknownField, noRoute]) {
+  for (const answer of [ok({}), ok({ settings: { snapshot: "other" } })]) {
     script({ acquire: [answer] });
     await assert.rejects(create({ snapshot: "base" }), { reason: "Unsupported", message: /did not confirm snapshot/ });
     assert.deepEqual(actions(), ["acquire", "end"]);

@@ -5,7 +5,7 @@ import http from "node:http";
 import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
 
-import { Client, Sandbox, SandboxError } from "omnia-sandboxes";
+import { Client, Sandbox } from "omnia-sandboxes";
 
 const run = "/process.Process/Run";
 const start = { event: { start: { pid: 1 } } };
@@ -57,7 +57,7 @@ async function serve(t) {
   return { sandbox, ...seen };
 }
 
-test("all kinds of calls share one connection, and need no MCP", async (t) => {
+test("all kinds of calls share one connection", async (t) => {
   const { sandbox, paths, sockets } = await serve(t);
   t.mock.method(http.globalAgent, "addRequest", () => assert.fail("the global agent may be a proxy"));
   await sandbox.commands.run("true");
@@ -176,8 +176,14 @@ test("options may be getters, and a missing path is not a name", async (t) => {
 
 test("the notice has the loss, and then the report of memory", async (t) => {
   const { sandbox, answers } = await serve(t);
-  answers.push(stream([{ ...start, notice: "Lost." }, { event: { end: { exitCode: 137, notice: "Killed." } } }]));
-  assert.equal((await sandbox.commands.run("x")).notice, "Lost. Killed.");
+  answers.push(
+    stream([
+      { ...start, notice: "Lost." },
+      { event: { end: { exitCode: 137, outOfMemory: true, notice: "Killed." } } },
+    ]),
+  );
+  const { notice, outOfMemory } = await sandbox.commands.run("x");
+  assert.deepEqual([notice, outOfMemory], ["Lost. Killed.", true]);
 });
 
 test("a command is given up two minutes after its timeout", async (t) => {
@@ -194,19 +200,6 @@ test("a command is given up two minutes after its timeout", async (t) => {
   );
 });
 
-test("the fallback is chosen call by call, and never after the command has started", async (t) => {
-  const { sandbox, answers, paths } = await serve(t);
-  const viaMcp = json({ result: { structuredContent: { exit_code: 7 } } });
-  for (const refusal of [json("", 404), json({ message: "no" }, 422, { "Omnia-Reason": "NoToolServer" })]) {
-    answers.push(refusal, viaMcp);
-    assert.equal((await sandbox.commands.run("x")).exitCode, 7);
-  }
-  answers.push(stream([start, output, end]));
-  const own = new SandboxError("from the callback", "Unsupported");
-  await assert.rejects(sandbox.commands.run("x", { onStdout: () => Promise.reject(own) }), own);
-  assert.deepEqual(paths, [run, "mcp", run, "mcp", run]);
-});
-
 test("a command with no timeout outlasts a broken connection", async (t) => {
   const { sandbox, answers, paths } = await serve(t);
   answers.push(stream([start]), json({ state: "Running" }), stream([start, output, end]));
@@ -214,16 +207,15 @@ test("a command with no timeout outlasts a broken connection", async (t) => {
   assert.deepEqual(paths, ["/process.Process/Start", "api", "/process.Process/Connect"]);
 });
 
-test("a tool server without errno still gives codes", async (t) => {
+test("a read is repeated, has a deadline, and stops at maxBytes", async (t) => {
   const { sandbox, answers } = await serve(t);
-  for (const [status, code] of [
-    [404, "ENOENT"],
-    [403, "EACCES"],
-    [400, undefined],
-  ]) {
-    answers.push(json({ code: status, message: "no" }, status));
-    await assert.rejects(sandbox.files.read("a"), { name: "ToolError", reason: "ToolError", code });
-  }
+  const unannounced = (response) => response.write("123456", () => response.end());
+  answers.push((response) => response.write("1", () => response.destroy()), unannounced);
+  assert.equal(await sandbox.files.read("a"), "123456");
+  answers.push(unannounced);
+  await assert.rejects(sandbox.files.read("a", { maxBytes: 5 }), { reason: "TooLarge" });
+  answers.push((response) => response.flushHeaders());
+  await assert.rejects(sandbox.files.read("a", { timeout: 0.3 }), { name: "Interrupted", message: /timed out/ });
 });
 
 test("a file that is announced as too large is not read", async (t) => {

@@ -323,9 +323,6 @@ export type SandboxInfo = {
      * When a suspended sandbox is deleted with its files, unless it is resumed before.
      */
     retainedUntil?: Date | undefined;
-    /**
-     * An older server leaves it out.
-     */
     image?: string | undefined;
     /**
      * The limit in cores.

@@ -1,4 +1,4 @@
-"""Commands and files take the streams, whatever their arguments."""
+"""Commands and files with unusual arguments, sizes and errors."""
 
 import asyncio
 import errno
@@ -8,7 +8,6 @@ import tempfile
 import threading
 import unittest
 from pathlib import Path
-from unittest.mock import patch
 
 from omnia_sandboxes import AsyncSandbox, Sandbox, SandboxError, ToolError
 
@@ -22,9 +21,6 @@ class OneSandbox(unittest.TestCase):
 
     def setUp(self):
         self.local = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.enterContext(
-            patch("omnia_sandboxes._transport.mcp.call", side_effect=AssertionError("this must not use MCP"))
-        )
 
 
 class Commands(OneSandbox):

@@ -159,7 +159,6 @@ class Checker:
             found.append(_of_network(await self._plan(replace(asked, network=True), None), "build with"))
         base = parsed.get("baseImage", "its image")
 
-        recipe = replace(recipe, evictable=bool(plan))
         if asked.native or not plan.get("evaluations"):  # Docker does not limit a build, but other classes are small.
             recipe = replace(recipe, size=(asked.cpu, asked.memory, asked.disk))
         if docker_defaults and plan.get("fullRoot"):

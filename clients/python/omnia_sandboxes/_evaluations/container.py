@@ -73,7 +73,6 @@ class Recipe:
     refusal: str = ""
     # The check sets the rest.
     size: tuple[float | str | None, int | str | None, int | str | None] = (None, None, None)
-    evictable: bool = False
     docker_defaults: bool = False
     images: tuple[tuple[str, Image], ...] = ()
 

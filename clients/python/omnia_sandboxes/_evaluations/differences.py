@@ -46,7 +46,7 @@ KINDS = {
     ),
     "dns-port": Kind(True, "Have the server bind particular addresses, and then accept this."),
     "shared-localhost": Kind(True, "Accept this if the services call each other by name."),
-    "unchecked": Kind(True, "Check that the class exists, and upgrade the server, the gateway and the plugin."),
+    "unchecked": Kind(True, "Check that the class exists."),
     "proxy-variables": Kind(True, "Give the class a transparent network."),
     "service-names": Kind(True, "Give the class a transparent network."),
     "starved": Kind(True, _MORE_CPU),

@@ -24,7 +24,6 @@ from .._blocking import in_thread
 from .._client import Client
 from .._errors import BuildFailed, Ended, Interrupted, Limit, NotReady, SandboxError, SnapshotNotFound
 from .._transport.front import Front
-from .._transport.refusals import NoRoute
 from .._transport.wait import Wait, together
 from .container import Container, Recipe
 from .templates import ROLE_KEY, Templates
@@ -144,14 +143,11 @@ class Run:
             self._checked = True
 
     async def plan(self, settings: Mapping[str, object], instance: str | None = None) -> Mapping[str, Any]:
-        """Returns the server's SandboxPlan, or nothing if it cannot tell. Like a create, it waits out a full queue."""
+        """Returns the server's SandboxPlan, or nothing without a class. Like a create, it waits out a full queue."""
         shared = await client()
         front = Front(shared._sandbox_url(self.runtime, str(uuid.uuid4()), None, None, instance=instance), shared)
         wait = Wait("check", self.start_seconds, lambda status: self._warn(f"The check of a task waits: {status}"))
-        try:
-            return dict((await wait.repeat(lambda: front.api("plan", {"settings": settings}))).get("plan", {}))
-        except NoRoute:
-            return {}
+        return dict((await wait.repeat(lambda: front.api("plan", {"settings": settings}))).get("plan", {}))
 
     async def parse(self, recipe: Recipe) -> Any:
         """Returns the server's DockerfileInfo."""

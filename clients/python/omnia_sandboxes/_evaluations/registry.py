@@ -60,7 +60,7 @@ class Registries:
             raise Unreadable(cause)
 
     def _config(self, image: str, architecture: str) -> Any:
-        # An installation that was upgraded without its extra lacks these, and must still run.
+        # Only the extras install these, and a harness must still run without them.
         import requests
         from docker import auth
         from docker.utils.utils import parse_repository_tag

@@ -13,7 +13,6 @@ from typing import Any
 
 from .. import _settings
 from .._build import BUILD_SECONDS, Build, Template
-from .._errors import BuildFailed
 from .._transport.front import Front
 from .container import Recipe
 from .shared import Shared
@@ -58,10 +57,6 @@ class Templates:
         reports = asyncio.create_task(progress.report())
         try:
             return await build.run(recipe.folder, *_arguments(recipe, metadata))
-        except BuildFailed as error:
-            if error.reason != "Invalid":
-                raise
-            return await build.run(recipe.folder, *_arguments(recipe, {}))  # An older server refuses the metadata.
         finally:
             reports.cancel()
             self._running.discard(build)
@@ -106,6 +101,6 @@ def _arguments(recipe: Recipe, metadata: Mapping[str, str]) -> tuple[Path, dict[
     options: dict[str, object] = {
         "settings": {**_settings.chosen(None, *recipe.size, network=True), "metadata": metadata or None},
         "recipe": {"skipCache": not recipe.cache},
-        "evictable": recipe.evictable or None,
+        "evictable": True,
     }
     return recipe.folder / recipe.dockerfile, dockerfile, options

@@ -141,7 +141,7 @@ class Front:
         return Front(f"{self._gateway}/mcp/{route}{mark}{query}", self.client)
 
     async def until_restart(self) -> Front:
-        """Returns a front that reaches only the tool server that runs now, unless that is too old to tell."""
+        """Returns a front that reaches only the tool server that runs now."""
         front = copy.copy(self)
         front.boot_id = self.boot_id or await self.current_boot_id()
         return front
@@ -182,19 +182,11 @@ class Front:
     def forget_token(self) -> None:
         self._grants.current = None
 
-    async def call_tool(
-        self,
-        tool: str,
-        arguments: Mapping[str, Any],
-        deadline: float,
-        on_progress: mcp.OnProgress | None = None,
-    ) -> dict[str, Any]:
-        """Calls a tool over MCP, which knows neither users, nor settings, nor boot IDs."""
-        if self._user:
-            raise _cannot_switch(self._user)
+    async def call_tool(self, tool: str, arguments: Mapping[str, Any], deadline: float) -> dict[str, Any]:
+        """Calls a tool over MCP, which knows neither settings nor boot IDs."""
         await self.check_unchanged(deadline)
         try:
-            result = await mcp.call(self.client, self.url, tool, arguments, deadline, on_progress, self.files)
+            result = await mcp.call(self.client, self.url, tool, arguments, deadline, self.files)
         except (Interrupted, ToolError) as error:
             await self.raise_if_lost(error)
             raise
@@ -212,10 +204,11 @@ class Front:
         if self.fail_on_loss:
             await self.current_boot_id(deadline)
 
-    async def current_boot_id(self, deadline: float = math.inf) -> str | None:
-        """Returns None if the gateway or the tool server is too old to have one."""
+    async def current_boot_id(self, deadline: float = math.inf) -> str:
         with await self.open("GET", "/health", deadline=deadline) as response:
-            return response.headers.get("Omnia-Boot-Id")
+            if boot_id := response.headers.get("Omnia-Boot-Id"):
+                return boot_id
+        raise SandboxError("the response lacks the header Omnia-Boot-Id: have your proxy pass it on", "ProtocolError")
 
     async def check_group(self) -> None:
         """Raises Lost if another member has restarted. It asks each, because the server learns of that later."""
@@ -267,7 +260,9 @@ class Front:
 
         async def send(grant: Grant) -> Response:
             if self._user and not grant.full_root and self._user != grant.user:
-                raise _cannot_switch(self._user)
+                problem = f"this sandbox cannot run anything as {self._user!r}"
+                remedy = "leave user out, or use a class with fullRoot (kubectl sandbox init --full-root writes one)"
+                raise SandboxError(f"{problem}: {remedy}", "UserUnsupported")
             try:
                 return await self._send(grant, method, path, query, body, content_type, deadline, read_error)
             except Interrupted as error:
@@ -388,8 +383,3 @@ class Front:
         kind = "application/connect+json"
         response = await self.open("POST", procedure, None, body, kind, deadline=deadline, read_error=read_error)
         return Stream(self, response)
-
-
-def _cannot_switch(user: str) -> SandboxError:
-    message = f"this sandbox cannot run anything as {user!r}: leave user out, or use a class with fullRoot"
-    return SandboxError(message + " (kubectl sandbox init --full-root writes one)", "UserUnsupported")

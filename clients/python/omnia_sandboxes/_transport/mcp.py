@@ -18,9 +18,6 @@ from .http import Response
 PROTOCOL_VERSION = "2026-07-28"
 RELEASE_SECONDS = 30
 
-# It gets the name of the output stream, or nothing for a status, and the text.
-OnProgress = Callable[[str, str], Awaitable[None]]
-
 
 async def request(
     client: Client,
@@ -29,7 +26,7 @@ async def request(
     params: Mapping[str, Any],
     deadline: float,
     headers: Mapping[str, str] | None = None,
-    on_progress: OnProgress | None = None,
+    on_progress: Callable[[str], Awaitable[None]] | None = None,
 ) -> dict[str, Any]:
     """Sends one request, once, and returns its result."""
     meta: dict[str, Any] = {
@@ -57,8 +54,7 @@ async def request(
             if "result" in message:
                 return dict(message["result"])
             if on_progress and message.get("method") == "notifications/progress":
-                progress = message["params"]
-                await on_progress(progress.get("_meta", {}).get("stream", ""), progress.get("message", ""))
+                await on_progress(message["params"].get("message", ""))
     raise interrupted("the response ended early")
 
 
@@ -68,14 +64,13 @@ async def call(
     tool: str,
     arguments: Mapping[str, Any],
     deadline: float,
-    on_progress: OnProgress | None,
     files: KnownFiles,
 ) -> dict[str, Any]:
     """Calls a tool with mustExist, so that a program never continues in a new, empty sandbox."""
     params = {"name": tool, "arguments": dict(arguments)}
     url = _gateway.must_exist(url)
     headers = {"Mcp-Name": tool, **files.headers}
-    result = await request(client, url, "tools/call", params, deadline, headers, on_progress)
+    result = await request(client, url, "tools/call", params, deadline, headers)
     if result.get("isError"):
         files.id = result.get("_meta", {}).get("sandbox.omnia/filesID", files.id)
         message = "\n".join(part["text"] for part in result.get("content") or [] if "text" in part)

@@ -17,15 +17,10 @@ TOOL_REASONS: dict[object, str] = {
     409: "Conflict",
     "already_exists": "AlreadyExists",
 }
-# Earlier tool servers send no errno.
-IMPLIED_ERRNO: dict[object, str] = {404: "ENOENT", "not_found": "ENOENT", 403: "EACCES", "permission_denied": "EACCES"}
+WATCH_ERRNO = {"not_found": "ENOENT", "permission_denied": "EACCES"}
 
 # It turns the body of a tool server's error into an exception.
 ReadError = Callable[[Mapping[str, Any]], SandboxError]
-
-
-class NoRoute(SandboxError):
-    """The gateway or the tool server is of a release that lacks a route."""
 
 
 def tool_error(error: Mapping[str, Any]) -> SandboxError:
@@ -38,15 +33,16 @@ def tool_error(error: Mapping[str, Any]) -> SandboxError:
     return error_with_code(error["message"], TOOL_REASONS.get(error["code"], "ToolError"), error.get("errno"))
 
 
-def file_error(error: Mapping[str, Any]) -> SandboxError:
-    return tool_error({"errno": IMPLIED_ERRNO.get(error["code"]), **error})
+def watch_error(error: Mapping[str, Any]) -> SandboxError:
+    """The stream of a watch reports its error without an errno."""
+    return tool_error({"errno": WATCH_ERRNO.get(error["code"]), **error})
 
 
 def basic_error(error: Mapping[str, Any]) -> SandboxError:
-    """For the calls that have an MCP tool too. Their reason is ToolError either way."""
-    if error["code"] == "unavailable" or error.get("reason") == "UnknownUser":  # MCP has neither.
+    """For the calls that report every failed operation with the reason ToolError, as the MCP tools do."""
+    if error["code"] == "unavailable" or error.get("reason") == "UnknownUser":
         return tool_error(error)
-    return error_with_code(error["message"], "ToolError", error.get("errno", IMPLIED_ERRNO.get(error["code"])))
+    return error_with_code(error["message"], "ToolError", error.get("errno"))
 
 
 async def checked(response: Response, read_error: ReadError = tool_error) -> Response:
@@ -64,7 +60,7 @@ def _refusal(response: Response, text: str, read_error: ReadError) -> SandboxErr
         return error_for(reason, body["message"], response.retry_after()) if reason else read_error(body)
     if response.status == 404:
         message = "the gateway or this sandbox's tool server is too old for this call"
-        return NoRoute(message + ": upgrade, and create a new sandbox", "Unsupported")
+        return SandboxError(message + ": upgrade, and create a new sandbox", "Unsupported")
     if response.headers.get("Content-Security-Policy") == "sandbox":  # The gateway has passed it on from the sandbox.
         return interrupted(f"HTTP {response.status}: {text}")
     return response.status_error(text)

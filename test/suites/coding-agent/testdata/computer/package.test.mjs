@@ -198,33 +198,24 @@ test("transfers keep modification times", async () => {
   assert.deepEqual(["back/sub/file", "back/sub", "single"].map(timeOf), [1_500_000_000, 1_600_000_000, 1_500_000_000]);
 });
 
-test("an unknown option is an error, but only a warning in the calls of the first release", async (t) => {
-  const { mock } = t.mock.method(process, "emitWarning", () => {});
+test("an unknown option is an error", async () => {
   const odd = { odd: true };
-  await Sandbox.create("my-agent", { session: "node", ...odd });
-  await Sandbox.connect("my-agent", "node", odd);
-  await commands.run("touch odd", odd);
-  await commands.run("true", odd);
-  await sandbox.call("list_files", {}, odd);
-  await files.read("odd", odd);
-  await files.list(".", odd);
-  await files.remove("odd", odd);
-  await sandbox.kill(odd);
-  await sandbox.kill("SIGINT");
-  assert.deepEqual(
-    mock.calls.map((call) => /^(\S+): the option "odd"/.exec(call.arguments[0])?.[1]),
-    [
-      "Sandbox.create",
-      "Sandbox.connect",
-      "commands.run",
-      "sandbox.call",
-      "files.read",
-      "files.list",
-      "files.remove",
-      "sandbox.kill",
-    ],
-  );
-  await assert.rejects(sandbox.runCode("1", odd), { name: "TypeError", message: /"odd"/ });
-  await assert.rejects(Sandbox.list("my-agent", odd), TypeError);
-  await assert.rejects(files.download("a", "b", odd), TypeError);
+  for (const call of [
+    () => Sandbox.create("my-agent", { session: "node", ...odd }),
+    () => Sandbox.connect("my-agent", "node", odd),
+    () => Sandbox.list("my-agent", odd),
+    () => commands.run("true", odd),
+    () => sandbox.call("list_files", {}, odd),
+    () => sandbox.runCode("1", odd),
+    () => sandbox.kill(odd),
+    () => files.read("odd", odd),
+    () => files.write("odd", "", odd),
+    () => files.list(".", odd),
+    () => files.remove("odd", odd),
+    () => files.download("a", "b", odd),
+  ]) {
+    await assert.rejects(call(), { name: "TypeError", message: /"odd" is not known/ }, String(call));
+  }
+  await assert.rejects(files.read("odd", { format: "blob" }), { name: "TypeError", message: /^format is 'blob'/ });
+  await assert.rejects(files.read("odd", "bytes"), { name: "TypeError", message: /give an object/ });
 });
