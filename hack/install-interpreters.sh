@@ -1,45 +1,12 @@
 #!/usr/bin/env bash
-# Checks that Python, Node, npm and git are new enough for the tests, and installs Debian's packages for those that are not.
-# Debian 12's versions are the oldest that the tests and their tools must work with.
+# Checks that Python and Node.js are new enough for the packages, the tools and the tests. Debian's own are too old.
 set -o errexit -o nounset -o pipefail
 
-# at_least MINIMUM COMMAND... succeeds if the command prints a version that is not below the minimum.
-at_least() {
-	local version
-	version=$("${@:2}" 2>/dev/null | grep -oE '[0-9]+(\.[0-9]+)+') || return 1
-	printf '%s\n' "$1" "$version" | sort --version-sort --check=quiet
+missing() {
+	echo "The tests need $1. Install it, and put it first on the PATH." >&2
+	exit 1
 }
 
-# check sets unfit to the tools that are missing or too old, and packages to what Debian has for them.
-check() {
-	unfit=()
-	packages=()
-	if ! at_least 3.11 python3 -c 'import ensurepip, platform; print(platform.python_version())'; then
-		unfit+=("Python 3.11 or later, with venv")
-		packages+=(python3 python3-venv)
-	fi
-	if ! at_least 18.18 node --version; then
-		unfit+=("Node 18.18 or later")
-		packages+=(nodejs)
-	fi
-	if ! at_least 9 npm --version; then
-		unfit+=("npm 9 or later")
-		packages+=(npm)
-	fi
-	if ! at_least 2.39 git --version; then
-		unfit+=("git 2.39 or later")
-		packages+=(git)
-	fi
-}
-
-check
-((${#unfit[@]})) || exit 0
-export DEBIAN_FRONTEND=noninteractive
-if apt-get update && apt-get install --yes --no-install-recommends "${packages[@]}"; then
-	hash -r
-	check
-fi
-for tool in "${unfit[@]}"; do
-	echo "The tests need $tool. Install it, and put it first on the PATH." >&2
-done
-((${#unfit[@]} == 0))
+python3 -c 'import ensurepip, sys; sys.exit(sys.version_info < (3, 15))' || missing "Python 3.15 or later, with venv"
+node --eval 'process.exit(parseInt(process.versions.node) < 26 ? 1 : 0)' || missing "Node.js 26 or later"
+command -v npm >/dev/null || missing npm

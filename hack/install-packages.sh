@@ -6,7 +6,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 dependencies=(aiohttp==3.14.5)
 # The package's tests use it together with these.
-dependencies+=(anyio==4.17.0 django==5.2.20 eventlet==0.41.4 gevent==26.9.0 nest-asyncio==1.6.0)
+dependencies+=(anyio==4.17.0 django==6.1.4 eventlet==0.41.4 gevent==26.9.0 nest-asyncio==1.6.0)
 
 mkdir -p bin
 exec 9>bin/install-packages.lock

@@ -9,7 +9,7 @@ set -o errexit -o nounset -o pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 config=hack/tools/scripts
-python_tools=(ruff==0.17.8 mypy==2.5.0 griffelib==2.5.0)
+python_tools=(ruff==0.17.9 mypy==2.5.0 griffelib==2.5.0)
 python_env=bin/python-tools
 
 install_python_tools() {
@@ -47,11 +47,9 @@ hack/install-packages.sh
 
 if [[ ${1:-} == --provider ]]; then
 	python=bin/python-${2:?name the harness: inspect or harbor}/bin/python
-	version=$("$python" -c 'import sysconfig; print(sysconfig.get_python_version())')
-	# Harbor has no py.typed, and its syntax may be newer than the Python that runs mypy.
+	# Harbor has no py.typed.
 	provider "$2" | on_input "${mypy[@]}" --cache-dir ".mypy_cache/$2" --python-executable "$python" \
-		--python-version "$version" --native-parser --follow-untyped-imports --untyped-calls-exclude yaml \
-		--untyped-calls-exclude docker
+		--follow-untyped-imports --untyped-calls-exclude yaml --untyped-calls-exclude docker
 	exit
 fi
 
@@ -72,4 +70,4 @@ checked '*.js' '*.mjs' '*.cjs' '*.ts' '*.cts' ':!*.d.ts' | on_input "${prettier[
 checked '*.js' '*.mjs' '*.cjs' '*.ts' | on_input "$config/node_modules/.bin/oxlint" --deny-warnings \
 	--ignore-pattern '*.d.ts' # tsc writes those
 sources '*.js' '*.mjs' '*.cjs' '*.ts' | on_input "$config/node_modules/.bin/tsc" --noEmit --allowJs --checkJs --strict --skipLibCheck \
-	--target esnext --module nodenext --typeRoots "$config/node_modules/@types"
+	--target esnext --module nodenext --typeRoots "$config/node_modules/@types" --types node

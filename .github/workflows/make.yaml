@@ -1,4 +1,4 @@
-# Runs one target of the Makefile on Debian 12, with Debian's own Node and Python.
+# Runs one target of the Makefile on Debian 12.
 name: Make
 
 on:
@@ -29,6 +29,14 @@ jobs:
           fetch-depth: 0 # test-upgrade builds the last release
       - name: Let git read a checkout that another user owns
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
+      - uses: astral-sh/setup-uv@v6
+      - name: Install Python, because setup-python has no builds for Debian
+        run: |
+          uv python install 3.15
+          dirname "$(uv python find 3.15)" >>"$GITHUB_PATH"
       - name: Share the mounts, as the kubelet expects
         run: mount --make-rshared /
       - if: inputs.target == 'test-oldest-kubernetes'

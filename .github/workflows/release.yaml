@@ -31,6 +31,9 @@ jobs:
         with:
           go-version: "1.27.x"
           cache: false
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.15"
       - name: Build the release and push its images
         env:
           TOKEN: ${{ github.token }}

@@ -19,23 +19,8 @@ install_package git "$root" # For a git URL, npm packs the repository's root.
 
 "$root/clients/typescript/node_modules/.bin/tsc" --module node16 --strict --skipDefaultLibCheck ./*/consumer.?ts
 
-runs() { node "$1" | diff -u --label "$1" - <(echo "true true"); }
-names_remedy() {
-	local output
-	if output=$(node "$@" 2>&1) || [[ $output != *"Error: require("*"upgrade Node.js"* ]]; then
-		echo "node $* should have failed and named the remedy, but it printed: $output"
-		return 1
-	fi
-}
-
-for package in release git; do
-	runs "$package/consumer.mjs"
-	if [[ $(node --print process.features.require_module) == true ]]; then
-		runs "$package/consumer.cjs"
-		names_remedy --no-experimental-require-module "$package/consumer.cjs"
-	else
-		names_remedy "$package/consumer.cjs"
-	fi
+for program in ./*/consumer.?js; do
+	node "$program" | diff -u --label "$program" - <(echo "true true")
 done
 
 # The package from git also lets programs load its files by their paths.

@@ -111,7 +111,7 @@ export async function discardAll(fronts) {
  * @param {Front[]} fronts @param {AbortSignal} [signal]
  */
 export async function endAll(fronts, signal) {
-  if (signal) setMaxListeners(0, signal); // Node warns about more than ten.
+  if (signal) setMaxListeners(0, signal); // Bun warns about more than ten.
   const remaining = fronts.values();
   /** @type {unknown[]} */
   const errors = [];

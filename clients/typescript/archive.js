@@ -4,8 +4,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { promisify } from "node:util";
-import { Header } from "tar/header";
-import { Pax } from "tar/pax";
+import { Header, Pax } from "tar";
 import { Interrupted, SandboxError, ToolError } from "./errors.js";
 import { optional } from "./gateway.js";
 import { hostile, Target, wholeSeconds } from "./target.js";
@@ -22,7 +21,7 @@ export const padding = (size) => (block - (size % block)) % block;
 
 /**
  * Puts an extended header before an entry that does not fit into a plain one.
- * @param {import("tar/header").HeaderData} fields
+ * @param {import("tar").HeaderData} fields
  */
 export function encode(fields) {
   const header = Buffer.alloc(block);

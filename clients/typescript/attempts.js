@@ -19,18 +19,16 @@ const maxTimerMs = 2 ** 31 - 1;
 export async function within(seconds, action, signal) {
   signal?.throwIfAborted();
   if (seconds <= 0) throw interrupted("timed out");
-  const abort = new AbortController();
-  const follow = () => abort.abort(signal?.reason);
-  const expire = () => abort.abort(interrupted("timed out"));
+  const deadline = new AbortController();
+  const expire = () => deadline.abort(interrupted("timed out"));
   const timer = seconds * 1000 < maxTimerMs ? setTimeout(expire, seconds * 1000) : undefined;
-  signal?.addEventListener("abort", follow);
+  const either = signal ? AbortSignal.any([signal, deadline.signal]) : deadline.signal;
   try {
-    return await action(abort.signal);
+    return await action(either);
   } catch (error) {
-    throw abort.signal.aborted ? abort.signal.reason : error;
+    throw either.aborted ? either.reason : error;
   } finally {
     clearTimeout(timer);
-    signal?.removeEventListener("abort", follow);
   }
 }
 

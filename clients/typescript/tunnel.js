@@ -1,4 +1,4 @@
-// Requests through the HTTP proxy of a Client.
+// Requests through the HTTP proxy of a Client. Node's proxyEnv would ignore caFile for the proxy's own certificate.
 import http from "node:http";
 import https from "node:https";
 import { isIP } from "node:net";

@@ -150,7 +150,7 @@
  * @property {Date} [keepUntil]
  * @property {Date} [endAt]
  * @property {Date} [retainedUntil] When a suspended sandbox is deleted with its files, unless it is resumed before.
- * @property {string} [image]
+ * @property {string} [image] The image that the sandbox runs.
  * @property {number} [cpu] The limit in cores.
  * @property {number} [memory] The limit in MiB.
  * @property {number} [disk] The limit in MiB.

@@ -98,11 +98,9 @@ export function isPassing(error) {
  */
 export async function together(calls, signal) {
   signal?.throwIfAborted();
-  const abort = new AbortController();
-  setMaxListeners(0, abort.signal); // Every call listens, and Node warns about more than ten.
-  const follow = () => abort.abort(signal?.reason);
-  signal?.addEventListener("abort", follow);
-  await Promise.all(calls.map((call) => call(abort.signal).catch((error) => abort.abort(error))));
-  signal?.removeEventListener("abort", follow);
-  abort.signal.throwIfAborted();
+  const failure = new AbortController();
+  const either = signal ? AbortSignal.any([signal, failure.signal]) : failure.signal;
+  setMaxListeners(0, either); // Every call listens, and Bun warns about more than ten.
+  await Promise.all(calls.map((call) => call(either).catch((error) => failure.abort(error))));
+  either.throwIfAborted();
 }

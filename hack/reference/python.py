@@ -1,7 +1,5 @@
 """Prints the reference of the Python package, which griffe reads. hack/update-docs.sh runs it."""
 
-from __future__ import annotations
-
 import re
 import textwrap
 from collections.abc import Iterator

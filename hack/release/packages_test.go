@@ -56,7 +56,7 @@ func TestPack_Wheel_HasTheVersionTheDependenciesAndTheTypes(t *testing.T) {
 
 func TestPack_NPMPackage_HasTheVersionAndNothingForDevelopment(t *testing.T) {
 	dist := packed(t, "")
-	const modules = `ls *.js *.cjs *.d.ts *.d.cts types/* | grep -v '\.test\.js$'`
+	const modules = `ls *.js *.d.ts *.d.cts types/* | grep -v '\.test\.js$'`
 	assert.ElementsMatch(t, strings.Fields("LICENSE README.md package.json "+shell(t, "../../clients/typescript", modules)),
 		strings.Fields(shell(t, dist, "tar xzf npm/omnia-sandboxes-0.2.0.tgz; cd package; find * -type f")))
 	manifest := read(t, dist+"/package/package.json")

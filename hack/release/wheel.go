@@ -99,7 +99,7 @@ func runPython(ctx context.Context, env []string, args ...string) error {
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.Env = append(os.Environ(), env...)
 	if output, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("%s: %w: the wheel needs Python 3.9 or later with venv (on Debian, python3-venv)\n%s",
+		return fmt.Errorf("%s: %w: the wheel needs Python 3.15 or later with venv\n%s",
 			strings.Join(args, " "), err, output)
 	}
 	return nil

@@ -56,11 +56,9 @@ func TestPython_GeventAndEventlet(t *testing.T) {
 	runPythonTests(t, newPackageNamespace(t), script)
 }
 
-// The libraries in bin/python are built for another Python, but they also work without their compiled parts.
-func TestPython_NestAsyncioOnTheNewestPython(t *testing.T) {
+func TestPython_NestAsyncio(t *testing.T) {
 	t.Parallel()
-	harness.RequireConda(t)
-	const script = `cd test/clients/testdata; PYTHONPATH+=:$ROOT/clients/python "$NEWEST_PYTHON" -m unittest -v nested`
+	const script = "cd test/clients/testdata; PYTHONPATH+=:$ROOT/clients/python python3 -m unittest -v nested"
 	runPythonTests(t, newPackageNamespace(t), script)
 }
 

@@ -1,12 +1,9 @@
 // Users, sudo and allowInternetAccess, against a class of `kubectl sandbox init --e2b --full-root` whose image has
 // sudo. SDK=e2b-older selects version 2.45.0.
 import assert from "node:assert/strict";
-import { webcrypto } from "node:crypto";
 import { after, test } from "node:test";
 
-globalThis.crypto ??= webcrypto; // for Debian 12's Node 18
-const sdk = process.env.SDK ? `${process.env.SDK}/dist/index.mjs` : "e2b";
-const { Sandbox, CommandExitError } = await import(sdk);
+const { Sandbox, CommandExitError } = await import(process.env.SDK ?? "e2b");
 
 const options = { timeoutMs: 900_000, requestTimeoutMs: 120_000 };
 const sandbox = await Sandbox.create(options);

@@ -2,13 +2,11 @@
 // SDK=e2b-older selects version 2.45.0.
 import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
-import { webcrypto } from "node:crypto";
 import { after, test } from "node:test";
 
 import { until } from "./support.js";
 
-globalThis.crypto ??= webcrypto; // for Debian 12's Node 18
-const { Sandbox, CommandExitError } = await import(process.env.SDK ? `${process.env.SDK}/dist/index.mjs` : "e2b");
+const { Sandbox, CommandExitError } = await import(process.env.SDK ?? "e2b");
 
 const sandbox = await Sandbox.create({ allowInternetAccess: false, timeoutMs: 86_400_000, requestTimeoutMs: 120_000 });
 const { commands, files, pty } = sandbox;

@@ -1,14 +1,13 @@
 // The public methods of the unmodified SDK, against a class of `kubectl sandbox init --e2b`. SDK=e2b-older selects version 2.45.0.
 import assert from "node:assert/strict";
-import { randomBytes, webcrypto } from "node:crypto";
+import { randomBytes } from "node:crypto";
 import { after, test } from "node:test";
 
 import { statusOf, until } from "./support.js";
 
-globalThis.crypto ??= webcrypto; // for Debian 12's Node 18
-// The older version's default entry is its CommonJS build, which does not load before Node 20.19.
-const sdk = process.env.SDK ? `${process.env.SDK}/dist/index.mjs` : "e2b";
-const { Sandbox, CommandExitError, NotFoundError, TimeoutError, Template, Volume } = await import(sdk);
+const { Sandbox, CommandExitError, NotFoundError, TimeoutError, Template, Volume } = await import(
+  process.env.SDK ?? "e2b"
+);
 const testNewest = process.env.SDK ? () => {} : test; // for methods that the older version lacks
 
 const metadata = { suite: "sdk", odd: "a&b=c %/é" };

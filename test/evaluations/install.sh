@@ -1,12 +1,11 @@
 #!/usr/bin/env bash
-# usage: install.sh HARNESS PYTHON
-# Creates bin/python-HARNESS from HARNESS/requirements.txt with that interpreter, unless it is up to date. Then it
-# installs this checkout's package with the extra HARNESS, which fails unless the pinned versions satisfy the extra.
+# usage: install.sh HARNESS
+# Creates bin/python-HARNESS from HARNESS/requirements.txt, unless it is up to date. Then it installs this
+# checkout's package with the extra HARNESS, which fails unless the pinned versions satisfy the extra.
 set -o errexit -o nounset -o pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 harness=$1
-python=$2
 requirements=test/evaluations/$harness/requirements.txt
 environment=bin/python-$harness
 install=("$environment/bin/pip" install --quiet --disable-pip-version-check)
@@ -16,7 +15,7 @@ exec 9>"$environment.lock"
 flock 9
 
 if ! cmp --quiet "$requirements" "$environment/installed"; then
-	"$python" -m venv --clear "$environment"
+	python3 -m venv --clear "$environment"
 	"${install[@]}" --no-deps --requirement "$requirements"
 	cp "$requirements" "$environment/installed"
 fi

@@ -1,7 +1,5 @@
 """Waits for a sandbox, and ends those that a failed call has created."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Mapping
 from contextlib import suppress

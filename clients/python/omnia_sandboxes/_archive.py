@@ -1,6 +1,7 @@
-"""Folders as tar archives. The sandbox is not trusted, and tarfile's extraction is not safe in every Python."""
+"""Folders as tar archives. The sandbox is not trusted.
 
-from __future__ import annotations
+tarfile's filters would neither limit the size of headers, nor keep the old file if a download breaks off.
+"""
 
 import errno
 import io
@@ -23,7 +24,7 @@ BLOCK = tarfile.BLOCKSIZE
 READ_BYTES = 32 << 10
 # tarfile keeps the headers of an entry in memory, whatever their size.
 MAX_HEADER_BYTES = 64 << 10
-# An extended header has at most two paths. Some Pythons take quadratic time for one.
+# An extended header has at most two paths.
 MAX_RECORDS_BYTES = 9 << 10
 # How long the paths of all folders, links and skipped entries may be together. They are kept in memory.
 MAX_PATHS_LENGTH = 32 << 20

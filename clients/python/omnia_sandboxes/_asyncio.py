@@ -10,8 +10,9 @@ import uuid
 from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
+from datetime import datetime
 from pathlib import Path
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol, Self
 
 from . import _code, _gateway, _info, _proposals, _settings, _snapshots
 from ._acquire import Acquisition, discard, discard_all, end_all
@@ -28,14 +29,12 @@ from ._info import SandboxInfo
 from ._metrics import Metrics, metrics_of
 from ._output import OnText
 from ._proposals import PROPOSE_SECONDS, Proposal
-from ._results import Disruption, parse_time
+from ._results import Disruption
 from ._snapshots import SNAPSHOT_SECONDS, Snapshot, Take
 from ._transport import mcp
 from ._transport.front import Front, retry
 from ._transport.http import after
 from ._transport.wait import check_progress
-
-Self = TypeVar("Self", bound="AsyncSandbox")
 
 
 class _SandboxLike(Protocol):
@@ -76,7 +75,7 @@ class AsyncSandbox:
 
     @classmethod
     async def create(
-        cls: type[Self],
+        cls,
         runtime: str,
         session: str | None = None,
         sandbox: str | None = None,
@@ -157,7 +156,7 @@ class AsyncSandbox:
 
     @classmethod
     async def create_group(
-        cls: type[Self],
+        cls,
         runtime: str,
         members: Mapping[str, Mapping[str, Any]],
         session: str | None = None,
@@ -199,7 +198,7 @@ class AsyncSandbox:
 
     @classmethod
     async def connect(
-        cls: type[Self],
+        cls,
         runtime: str,
         session: str,
         sandbox: str | None = None,
@@ -359,7 +358,7 @@ class AsyncSandbox:
         return await _proposals.wait_for_decision(_runtime_front(runtime, namespace, client), proposal, timeout)
 
     async def fork(
-        self: Self,
+        self,
         count: int = 1,
         *,
         timeout: float = 180,
@@ -446,8 +445,8 @@ class AsyncSandbox:
         if not last:
             return None
         kept = tuple(last.get("kept", ()))
-        restored_to = parse_time(last["restoredTo"]) if "restoredTo" in last else None
-        return Disruption(last["reason"], last["message"], kept, parse_time(last["at"]), restored_to)
+        restored_to = datetime.fromisoformat(last["restoredTo"]) if "restoredTo" in last else None
+        return Disruption(last["reason"], last["message"], kept, datetime.fromisoformat(last["at"]), restored_to)
 
     async def kill(self, now: bool = False) -> None:
         """Releases the sandbox, which is deleted after a grace period. With now, it ends for good."""
@@ -465,7 +464,7 @@ class AsyncSandbox:
             await retry(lambda: mcp.release(self._front.client, self._front.url), deadline)
         self._front.forget_token()
 
-    async def __aenter__(self: Self) -> Self:
+    async def __aenter__(self) -> Self:
         return self
 
     async def __aexit__(self, kind: object, error: object, traceback: object) -> None:

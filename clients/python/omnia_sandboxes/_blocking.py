@@ -4,8 +4,6 @@ Whatever would block that loop runs in the thread that waits for the call: callb
 a slow callback delays only its own call, and a call needs no new thread, which an exit handler could not start.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import os
@@ -18,12 +16,11 @@ from contextlib import ExitStack, suppress
 from contextvars import ContextVar
 from functools import cache
 from queue import Empty
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from ._errors import SandboxError
 from ._threads import THREAD_NAME, Inbox, new_loop, open_inbox, start_loop
 
-T = TypeVar("T")
 # How long a call that is cancelled may take to kill its command or to release its sandbox.
 CLEANUP_SECONDS = 5
 MAX_WORKERS = 32
@@ -68,7 +65,7 @@ def _background_loop() -> asyncio.AbstractEventLoop | None:
     return _LOOPS[key]
 
 
-def wait(call: Coroutine[Any, Any, T], loop: asyncio.AbstractEventLoop | None = None) -> T:
+def wait[T](call: Coroutine[Any, Any, T], loop: asyncio.AbstractEventLoop | None = None) -> T:
     """Runs a call and returns its result. If the wait is interrupted, as by Ctrl-C, it cancels the call."""
     loop = loop or _background_loop()
     if loop is None:
@@ -77,7 +74,7 @@ def wait(call: Coroutine[Any, Any, T], loop: asyncio.AbstractEventLoop | None = 
         return _serve(call, loop, jobs)
 
 
-def _serve(call: Coroutine[Any, Any, T], loop: asyncio.AbstractEventLoop, jobs: Inbox) -> T:
+def _serve[T](call: Coroutine[Any, Any, T], loop: asyncio.AbstractEventLoop, jobs: Inbox) -> T:
     caller = _Caller(jobs, lambda: loop.call_soon_threadsafe(cancel))
     task: asyncio.Task[T]
 
@@ -139,7 +136,7 @@ def _workers(_pid: int) -> ThreadPoolExecutor:
     return ThreadPoolExecutor(MAX_WORKERS, THREAD_NAME + "-worker")
 
 
-async def in_thread(action: Callable[[], T], *, abort: Callable[[], object] | None = None) -> T:
+async def in_thread[T](action: Callable[[], T], *, abort: Callable[[], object] | None = None) -> T:
     """Runs what would block the event loop.
 
     An action that itself waits for the loop needs abort, which makes it end. Such an action takes none of the workers,
@@ -197,7 +194,7 @@ async def in_thread(action: Callable[[], T], *, abort: Callable[[], object] | No
     return cast(T, result)
 
 
-async def notify(callback: Callable[[T], object] | None, value: T) -> None:
+async def notify[T](callback: Callable[[T], object] | None, value: T) -> None:
     """Calls a user's callback: that of a blocking call in its thread, and any other in the event loop."""
     if callback is None:
         return

@@ -11,7 +11,7 @@ from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import IO, Any, TypeVar
+from typing import IO, Any
 
 from . import _build_context
 from ._blocking import in_thread, notify
@@ -19,7 +19,6 @@ from ._errors import BuildFailed, Interrupted, NotReady, SandboxError
 from ._output import OnText
 from ._transport.front import Front
 
-T = TypeVar("T")
 # It is longer than the server's default limit, whose error says more.
 BUILD_SECONDS = 4500
 POLL_SECONDS = 0.25
@@ -148,7 +147,7 @@ class Build:
     async def _call(self, action: str, body: Mapping[str, object]) -> Any:
         return await self._persist(lambda: self._front.api(action, body))
 
-    async def _persist(self, action: Callable[[], Awaitable[T]]) -> T:
+    async def _persist[T](self, action: Callable[[], Awaitable[T]]) -> T:
         give_up = math.inf
         while True:
             try:

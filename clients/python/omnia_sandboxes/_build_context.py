@@ -1,7 +1,5 @@
 """Packs the files that a Dockerfile copies, and leaves out those that .dockerignore lists."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import posixpath
@@ -84,7 +82,9 @@ def select(folder: Path, dockerfile: Path, sources: Sequence[str]) -> Iterator[s
     patterns = [[_compile_source(name) for name in _names(source)] for source in sources]
 
     def is_needed(names: Sequence[str]) -> bool:
-        return any(all(rule.fullmatch(name) for name, rule in zip(names, pattern)) for pattern in patterns)
+        return any(
+            all(rule.fullmatch(name) for name, rule in zip(names, pattern, strict=False)) for pattern in patterns
+        )
 
     def walk(above: list[str]) -> Iterator[str]:
         for name in sorted(os.listdir(folder.joinpath(*above)), key=os.fsencode):

@@ -1,7 +1,5 @@
 """Which gateway a program calls, and as whom."""
 
-from __future__ import annotations
-
 import functools
 import json
 import os

@@ -1,7 +1,5 @@
 """Starts commands and terminals."""
 
-from __future__ import annotations
-
 import asyncio
 import builtins
 import json

@@ -1,7 +1,5 @@
 """The errors of a sandbox's files. Each is a ToolError, and also the OSError that a local file would raise."""
 
-from __future__ import annotations
-
 import errno
 import os
 from typing import Any

@@ -10,6 +10,7 @@ import stat
 import time
 from collections.abc import AsyncIterator, Callable, Iterator, Mapping
 from contextlib import closing, contextmanager
+from datetime import datetime
 from functools import partial
 from itertools import chain
 from pathlib import Path
@@ -18,7 +19,7 @@ from typing import IO, Any, Literal, overload
 from . import _archive
 from ._blocking import in_thread, wait
 from ._errors import Interrupted, SandboxError, ToolError
-from ._results import Entry, EntryType, FileEvent, parse_time
+from ._results import Entry, EntryType, FileEvent
 from ._transport.front import Front, Stream, retry
 from ._transport.http import PIECE_BYTES, Response, after
 from ._transport.refusals import ReadError, basic_error, tool_error, watch_error
@@ -195,7 +196,7 @@ class AsyncFiles:
             message = f"{path} has too many entries for one list: give a smaller depth, or run find"
             raise SandboxError(message, "TooManyEntries")
         return [
-            Entry(e["path"], e["type"], e["size"], e["mode"], parse_time(e["modified"]), e.get("note"))
+            Entry(e["path"], e["type"], e["size"], e["mode"], datetime.fromisoformat(e["modified"]), e.get("note"))
             for e in result["entries"]
         ]
 
@@ -203,7 +204,7 @@ class AsyncFiles:
         """Reports whether a file or folder exists. It follows symbolic links."""
         try:
             found = await retry(lambda: _call(self._front.as_user(user), "Stat", path=path))
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             return False
         # A link has the type of its target, if that exists.
         return bool(found.get("entry", {}).get("type") != "FILE_TYPE_SYMLINK")
@@ -230,7 +231,7 @@ class AsyncWatch:
                 while not self._closed and (message := await self._stream.next()):
                     if event := message.get("filesystem"):
                         return FileEvent(event["name"], event["type"].removeprefix("EVENT_TYPE_").lower())
-        except (SandboxError, TimeoutError):
+        except SandboxError, TimeoutError:
             if not self._closed:
                 await self.close()
                 raise
@@ -290,7 +291,7 @@ def _timing_out(deadline: float) -> Iterator[None]:
 
 def _described(entry: Mapping[str, Any]) -> Entry:
     kind: EntryType = "symlink" if entry.get("isSymlink") else TYPES.get(entry.get("type", ""), "other")
-    modified = parse_time(entry["modifiedTime"][:19] + "Z")
+    modified = datetime.fromisoformat(entry["modifiedTime"][:19] + "Z")
     return Entry(entry["path"], kind, int(entry["size"]), f"{entry['mode']:04o}", modified)
 
 

@@ -1,7 +1,5 @@
 """Forks a sandbox: one snapshot, and new sandboxes that start from it."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import uuid

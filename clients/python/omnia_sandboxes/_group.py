@@ -1,7 +1,5 @@
 """Creates a group: one acquire for each member, all with the same description of the group."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
@@ -131,7 +129,7 @@ class Group:
         while self._starting:
             try:
                 await asyncio.wait_for(self._started.wait(), interval)
-            except asyncio.TimeoutError:
+            except TimeoutError:
                 with suppress(NotReady, Interrupted, Limit):
                     await front.api("acquire", self._lifetime, deadline=after(POLL_SECONDS), must_exist=True)
 

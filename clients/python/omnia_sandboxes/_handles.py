@@ -1,7 +1,5 @@
 """The blocking forms of processes, terminals, watchers and code contexts."""
 
-from __future__ import annotations
-
 import builtins
 from collections.abc import Generator, Mapping, Sequence
 from contextlib import closing
@@ -53,7 +51,7 @@ class CommandHandle:
         """
         return wait(AsyncCommandHandle(self).wait(on_stdout, on_stderr, on_data, timeout))
 
-    def output(self, timeout: float | None = None) -> Generator[tuple[str, bytes], None, None]:
+    def output(self, timeout: float | None = None) -> Generator[tuple[str, bytes]]:
         """Yields "stdout" or "stderr" with each new piece of output, until the process ends."""
         with closing(Follower(self._process, timeout)) as follower:
             while piece := wait(follower.next()):
@@ -119,7 +117,7 @@ class Watch:
 
     def __next__(self) -> FileEvent:
         try:
-            return wait(self._async.__anext__())
+            return wait(anext(self._async))
         except StopAsyncIteration:
             raise StopIteration from None
 
@@ -134,7 +132,7 @@ class Watch:
         self.close()
 
 
-def pieces_of(front: Front, path: str, max_bytes: int) -> Generator[bytes, None, None]:
+def pieces_of(front: Front, path: str, max_bytes: int) -> Generator[bytes]:
     with closing(wait(Download.open(front, path, max_bytes))) as content:
         while piece := wait(content.read()):
             yield piece

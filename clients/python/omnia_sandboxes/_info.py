@@ -7,7 +7,6 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
-from ._results import parse_time
 from ._settings import ALL_HOSTS, MIB, amount, hosts_in
 from ._transport.front import Front
 
@@ -43,7 +42,9 @@ class SandboxInfo:
 
 def info_of(item: Mapping[str, Any]) -> SandboxInfo:
     sandbox, instance = item["handle"].split("/")
-    keep_until, end_at = (parse_time(item[name]) if name in item else None for name in ("keepUntil", "endAt"))
+    keep_until, end_at = (
+        datetime.fromisoformat(item[name]) if name in item else None for name in ("keepUntil", "endAt")
+    )
     cpu, memory, disk = (amount(item.get(name)) for name in ("cpu", "memory", "disk"))
     hosts = hosts_in(item)
     return SandboxInfo(
@@ -53,7 +54,7 @@ def info_of(item: Mapping[str, Any]) -> SandboxInfo:
         item["claimName"],
         item["state"].lower(),
         item.get("metadata", {}),
-        parse_time(item["createdAt"]),
+        datetime.fromisoformat(item["createdAt"]),
         keep_until,
         end_at,
         image=item.get("image"),
@@ -62,7 +63,7 @@ def info_of(item: Mapping[str, Any]) -> SandboxInfo:
         disk=disk // MIB if disk else None,
         network=not item.get("settings", {}).get("noNetwork"),
         hosts=None if ALL_HOSTS in hosts else hosts,
-        retained_until=parse_time(item["retainedUntil"]) if "retainedUntil" in item else None,
+        retained_until=datetime.fromisoformat(item["retainedUntil"]) if "retainedUntil" in item else None,
     )
 
 

@@ -1,18 +1,15 @@
 """Gives sandboxes a short lifetime and renews it, so that they expire soon after their program was killed."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Coroutine
 from concurrent.futures import Future
-from typing import Any, TypeVar
+from typing import Any
 
 from ._asyncio import AsyncSandbox
 from ._blocking import _background_loop
 from ._errors import Ended, SandboxError
 
-T = TypeVar("T")
 logger = logging.getLogger("omnia_sandboxes")
 
 # A sandbox survives an outage that lasts for all but one of these parts of its lease.
@@ -20,7 +17,7 @@ RENEWALS_PER_LEASE = 5
 MAX_RETRY_SECONDS = 5
 
 
-def in_background(call: Coroutine[Any, Any, T]) -> Future[T]:
+def in_background[T](call: Coroutine[Any, Any, T]) -> Future[T]:
     """Runs a call in the package's own thread, where a blocked or cancelled event loop does not affect it."""
     loop = _background_loop()
     if loop is None:
@@ -45,7 +42,7 @@ async def renew(sandbox: AsyncSandbox, seconds: float) -> None:
             await asyncio.wait_for(set_lifetime(sandbox, seconds), interval)
         except Ended:
             return
-        except (SandboxError, asyncio.TimeoutError) as error:
+        except (TimeoutError, SandboxError) as error:
             if not failing:
                 cause = str(error) or "timed out"
                 logger.warning("Could not renew the lease of sandbox %s, and will retry: %s", sandbox.session, cause)

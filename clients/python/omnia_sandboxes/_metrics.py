@@ -7,8 +7,6 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
-from ._results import parse_time
-
 
 @dataclass(frozen=True)
 class Metrics:
@@ -30,7 +28,7 @@ class Metrics:
 
 def metrics_of(sample: Mapping[str, Any]) -> Metrics:
     return Metrics(
-        time=parse_time(sample["time"]),
+        time=datetime.fromisoformat(sample["time"]),
         cpu_used=sample.get("cpuUsed"),
         cpu_limit=sample.get("cpuLimit"),
         memory_used=sample.get("memoryUsed"),

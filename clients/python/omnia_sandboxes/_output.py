@@ -1,7 +1,5 @@
 """What a process has written, and how it has ended."""
 
-from __future__ import annotations
-
 import base64
 import codecs
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Processes that outlive a call."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import math
@@ -128,7 +126,7 @@ class Follower:
             try:
                 if piece := await self._read():
                     return piece
-            except (Interrupted, NotReady):
+            except Interrupted, NotReady:
                 self.close()
                 if time.monotonic() >= self._deadline:
                     raise TimeoutError("the wait has timed out") from None

@@ -8,7 +8,6 @@ from datetime import datetime
 from typing import Any, Literal
 
 from ._errors import NotReady, SandboxError, wrong_option
-from ._results import parse_time
 from ._transport.front import Front
 from ._transport.wait import Wait
 
@@ -55,7 +54,7 @@ def _proposal_of(status: Mapping[str, Any]) -> Proposal | None:
         changed=status.get("changed", 0),
         removed=status.get("removed", 0),
         conflicts=status.get("conflicts", 0),
-        expires_at=parse_time(proposal["expiresAt"]),
+        expires_at=datetime.fromisoformat(proposal["expiresAt"]),
         decided_by=proposal.get("decidedBy"),
         reason=proposal.get("reason"),
         left_out=tuple(proposal.get("leftOut", ())),

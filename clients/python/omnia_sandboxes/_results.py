@@ -74,7 +74,3 @@ class Disruption:
     kept: tuple[str, ...]
     at: datetime
     restored_to: datetime | None = None
-
-
-def parse_time(text: str) -> datetime:
-    return datetime.fromisoformat(text.replace("Z", "+00:00"))

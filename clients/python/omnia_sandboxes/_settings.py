@@ -1,7 +1,5 @@
 """The image, size, volumes and network that a caller chooses for one sandbox."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Collection, Mapping

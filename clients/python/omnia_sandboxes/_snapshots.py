@@ -15,7 +15,6 @@ from typing import Any
 from ._blocking import CLEANUP_SECONDS, clean_up
 from ._errors import NotReady, SandboxError, SnapshotFailed, wrong_option
 from ._output import OnText
-from ._results import parse_time
 from ._settings import MIB
 from ._transport.front import Front, retry
 from ._transport.http import after
@@ -52,8 +51,8 @@ def _snapshot_of(item: Mapping[str, Any]) -> Snapshot:
         size=item["bytes"],
         session=item["origin"]["sessionID"],
         image=item["image"],
-        created_at=parse_time(item["createdAt"]),
-        expires_at=parse_time(item["expiresAt"]) if "expiresAt" in item else None,
+        created_at=datetime.fromisoformat(item["createdAt"]),
+        expires_at=datetime.fromisoformat(item["expiresAt"]) if "expiresAt" in item else None,
     )
 
 

@@ -4,8 +4,6 @@ asyncio records its running loop for a whole thread. If our loop ran in a greenl
 it, and Django would refuse their queries. A greenlet that waits for a real thread must in turn let the others run.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import queue
@@ -48,7 +46,7 @@ def new_loop(selector: selectors.BaseSelector | None = None) -> asyncio.Abstract
 def _new_task(loop: asyncio.AbstractEventLoop, coro: Any, **options: Any) -> Any:
     """Takes Task from the module that implements current_task, on which aiohttp depends.
 
-    nest_asyncio replaces asyncio.Task by a class that the built-in current_task of Python 3.14 does not see.
+    nest_asyncio replaces asyncio.Task by a class that the built-in current_task does not see.
     """
     module: Any = getattr(asyncio.current_task, "__self__", asyncio)
     return module.Task(coro, loop=loop, **options)
@@ -136,6 +134,6 @@ class _SocketInbox:
         while not self._items:
             try:
                 self._reader.recv(4096)
-            except socket.timeout:
+            except TimeoutError:
                 raise queue.Empty from None
         return self._items.popleft()

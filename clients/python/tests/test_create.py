@@ -143,7 +143,7 @@ class CreateTest(unittest.TestCase):
         self.assertTrue(sandbox.mcp_url.endswith("?mustExist=true"))
 
     def test_a_setting_that_is_not_confirmed_fails_and_ends_the_sandbox(self):
-        for option, name in zip(CHOICES, CONFIRMED):
+        for option, name in zip(CHOICES, CONFIRMED, strict=True):
             for other in (None, "1Gi"):
                 with self.subTest(option=option, other=other):
                     with self.assertRaisesRegex(SandboxError, f"did not confirm {option}"):

@@ -4,7 +4,7 @@ import asyncio
 import json
 import threading
 import unittest
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from unittest import mock
 
 from omnia_sandboxes import (
@@ -127,7 +127,7 @@ class Snapshots(Case):
         running = snapshot(phase="Running", reason="Archiving", bytes=1 << 19)
         self.script(snapshot=[HANG_UP, refusal(409, "NotBound", "restoring"), running, snapshot(name="base")])
         taken = self.source.snapshot("base", keep=True, on_progress=heard.append)
-        created = datetime(2026, 1, 2, 3, tzinfo=timezone.utc)
+        created = datetime(2026, 1, 2, 3, tzinfo=UTC)
         self.assertEqual(taken, Snapshot("snap-1", "base", 3 << 20, "source", "debian", created, None))
         self.assertEqual(heard[1:], ["restoring", "Archiving: 0.5 MiB stored"])
         bodies = self.bodies("snapshot")

@@ -4,7 +4,7 @@ import { execSync } from "node:child_process";
 import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
-import { list } from "tar/list";
+import { list } from "tar";
 import { pack } from "../build-context.js";
 
 const fixture = (name) => fs.readFileSync(`../test/build-context/${name}`, "utf8");

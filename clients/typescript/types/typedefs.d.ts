@@ -323,6 +323,9 @@ export type SandboxInfo = {
      * When a suspended sandbox is deleted with its files, unless it is resumed before.
      */
     retainedUntil?: Date | undefined;
+    /**
+     * The image that the sandbox runs.
+     */
     image?: string | undefined;
     /**
      * The limit in cores.

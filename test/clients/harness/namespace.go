@@ -83,7 +83,8 @@ func requireSystem(t *testing.T) {
 	}
 }
 
-// RequireConda skips a test that uses $NEWEST_NODE, $NEWEST_PYTHON or DataImage, if the machine cannot install them.
+// RequireConda skips a test that uses $NEWEST_NODE or an image with a Python of its own, if the machine cannot
+// install them.
 func RequireConda(t *testing.T) {
 	t.Helper()
 	requireSystem(t)
@@ -95,8 +96,7 @@ func RequireConda(t *testing.T) {
 // Command returns a bash script that starts in the repository's root, and stops at its first error. It has
 //   - $ROOT, $NS, and kubectl with our plugin, as an administrator;
 //   - the variables of our packages and of E2B's SDKs, and our Python package on its path;
-//   - $NEWEST_NODE, a Node that is new enough for all packages of test/e2b;
-//   - $NEWEST_PYTHON, the Python of NewestPythonImage.
+//   - $NEWEST_NODE, a Node that is new enough for all packages of test/e2b.
 //
 // The script and its children are killed when ctx ends.
 func (n *Namespace) Command(ctx context.Context, script string, args ...string) *exec.Cmd {
@@ -125,7 +125,6 @@ func (s *system) command(ctx context.Context, script string, args ...string) *ex
 	cmd.Env = []string{
 		"PATH=" + s.bin("") + ":" + filepath.Dir(s.Kubectl) + ":" + os.Getenv("PATH"), "HOME=" + os.Getenv("HOME"),
 		"ROOT=" + s.Root, "TMPDIR=" + tempDir, "LANG=C.UTF-8", "NEWEST_NODE=" + s.Node,
-		"NEWEST_PYTHON=" + filepath.Join(s.NewestPython, "bin/python3"),
 		"KUBECONFIG=" + s.kubeconfig, "KUBECACHEDIR=" + filepath.Join(tempDir, "kubectl"), "KUBERC=off",
 		"PYTHONPATH=" + filepath.Join(s.Root, "bin/python"), "PYTHONDONTWRITEBYTECODE=1",
 		"OPENAI_AGENTS_DISABLE_TRACING=1", "DO_NOT_TRACK=1",

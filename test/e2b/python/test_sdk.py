@@ -3,7 +3,7 @@
 import io
 import os
 import uuid
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 
 import e2b
 import httpx
@@ -138,7 +138,7 @@ def test_files_make_dir_rename_list_get_info_exists_and_remove(sandbox):
     assert [(entry.name, entry.type.value) for entry in files.list("tree", depth=2)] == [("deep", "dir"), ("b", "file")]
     info = files.get_info("tree/deep/b")
     assert (info.size, info.owner, info.permissions) == (3, "user", "-rw-r--r--")
-    assert abs(info.modified_time - datetime.now(timezone.utc)) < timedelta(seconds=PATIENCE)
+    assert abs(info.modified_time - datetime.now(UTC)) < timedelta(seconds=PATIENCE)
     sandbox.commands.run("ln -s deep/b tree/link")
     assert files.get_info("tree/link").symlink_target == "/home/user/tree/deep/b"
     files.remove("tree")
@@ -195,7 +195,7 @@ def test_get_host_leads_to_a_port_with_the_traffic_token(sandbox):
 
 def test_get_info_set_timeout_and_connect(sdk, sandbox):
     def ends_in():
-        return (sdk.Sandbox.get_info(sandbox.sandbox_id).end_at - datetime.now(timezone.utc)).total_seconds()
+        return (sdk.Sandbox.get_info(sandbox.sandbox_id).end_at - datetime.now(UTC)).total_seconds()
 
     info = sandbox.get_info()
     assert (info.sandbox_id, info.state, info.template_id) == (sandbox.sandbox_id, RUNNING, "shell")
@@ -223,7 +223,7 @@ def test_list_filters_and_pages(sdk, sandbox):
 def test_get_metrics(sdk, sandbox):
     for latest in (sandbox.get_metrics()[-1], sdk.Sandbox.get_metrics(sandbox.sandbox_id)[-1]):
         assert 0 < latest.disk_used < latest.disk_total  # CPU and memory need a real pod's cgroup
-        assert abs(latest.timestamp - datetime.now(timezone.utc)) < timedelta(seconds=PATIENCE)
+        assert abs(latest.timestamp - datetime.now(UTC)) < timedelta(seconds=PATIENCE)
     assert sandbox.get_metrics(end=datetime.now() - timedelta(hours=1)) == []
 
 

@@ -5,7 +5,7 @@ STRANGERS_KEY is of another runtime with such a class.
 
 import os
 from collections.abc import Iterator
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import e2b
@@ -80,7 +80,7 @@ def test_forks_have_the_files_and_settings_of_their_source_and_diverge(sdk: Any,
         assert prints(fork, "echo $(cat state) $OWN") == f"shared {fork.sandbox_id} value"
         info = fork.get_info()
         assert info.metadata == {"suite": "snapshots"}
-        assert abs(info.end_at - datetime.now(timezone.utc) - timedelta(hours=1)) < timedelta(seconds=PATIENCE)
+        assert abs(info.end_at - datetime.now(UTC) - timedelta(hours=1)) < timedelta(seconds=PATIENCE)
         fork.kill()
     assert source.files.read("state") == "shared"
     assert source.list_snapshots().next_items() == []

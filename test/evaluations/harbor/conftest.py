@@ -1,7 +1,5 @@
 """These tests need real pods: make test-evaluations sets their variables."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Stands between a client and the gateway, and breaks their connections as the end of a replica does."""
 
-from __future__ import annotations
-
 import socket
 import socketserver
 import threading

@@ -1,7 +1,5 @@
 """Runs Harbor's own command, and watches its sandboxes."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess
@@ -10,11 +8,10 @@ import time
 import uuid
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from omnia_sandboxes import Sandbox, SandboxInfo
 
-T = TypeVar("T")
 RUNTIME = os.environ["OMNIA_SANDBOX_RUNTIME"]
 IMAGE = os.environ["TEST_IMAGE_APP"]
 PATIENCE_SECONDS = 300
@@ -24,7 +21,7 @@ GATE = "touch /tmp/waiting; until [ -e /tmp/go ]; do sleep 0.1; done"
 REWARD = "echo 1 >/logs/verifier/reward.txt"
 
 
-def eventually(what: str, look: Callable[[], T | None]) -> T:
+def eventually[T](what: str, look: Callable[[], T | None]) -> T:
     deadline = time.monotonic() + PATIENCE_SECONDS
     while not (found := look()):
         assert time.monotonic() < deadline, f"waited in vain until {what}"

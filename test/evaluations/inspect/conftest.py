@@ -1,7 +1,5 @@
 """Tests of the provider for Inspect AI. All but test_compose.py need the installation that the environment names."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Looks at the installation, and disturbs it."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess
@@ -9,7 +7,7 @@ import time
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from inspect_ai.log import EvalLog, read_eval_log
 from inspect_ai.scorer import CORRECT, INCORRECT
@@ -17,11 +15,10 @@ from inspect_ai.util import SandboxEnvironment
 from omnia_sandboxes import Sandbox, SandboxInfo
 from omnia_sandboxes.inspect_ai import OmniaSandboxEnvironment
 
-T = TypeVar("T")
 TASKS = Path(__file__).with_name("tasks.py")
 
 
-def wait_for(what: str, probe: Callable[[], T], seconds: float = 300) -> T:
+def wait_for[T](what: str, probe: Callable[[], T], seconds: float = 300) -> T:
     deadline = time.monotonic() + seconds
     while not (found := probe()):
         assert time.monotonic() < deadline, f"gave up waiting for {what}"

@@ -1,7 +1,5 @@
 """Tasks with a scripted model, for the program inspect. A test releases a held sample by making the file released."""
 
-from __future__ import annotations
-
 import os
 from collections import Counter
 from collections.abc import Sequence

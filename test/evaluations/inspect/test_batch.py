@@ -1,7 +1,5 @@
 """A large evaluation gets every score right while a gateway replica is killed and two pods are deleted."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from pathlib import Path

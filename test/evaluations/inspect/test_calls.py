@@ -1,7 +1,5 @@
 """What a task causes is a result or one of Inspect's errors, and never a fault."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import AsyncIterator
 

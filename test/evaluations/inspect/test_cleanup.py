@@ -1,10 +1,8 @@
 """However the program inspect ends, no sandbox stays unless its user asks for that."""
 
-from __future__ import annotations
-
 import os
 import signal
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
@@ -41,7 +39,7 @@ def test_kept_sandboxes_stay_until_they_are_cleaned_up(inspect, monkeypatch: pyt
         laptop.delenv("OMNIA_SANDBOX_GATEWAY")
         assert inspect(*EVAL, "-T", "count=1", "-T", f"compose={compose}", "--no-sandbox-cleanup").wait(300) == 0
     [kept] = sandboxes()
-    assert kept.end_at > datetime.now(timezone.utc) + timedelta(hours=23)
+    assert kept.end_at > datetime.now(UTC) + timedelta(hours=23)
     assert connect(kept).files.read("/app/answer") == "3\n"
     assert f"inspect sandbox cleanup omnia {kept.metadata['run']}" in Path("output").read_text()
 

@@ -1,7 +1,5 @@
 """What the provider makes of a task's configuration. These tests need no cluster."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

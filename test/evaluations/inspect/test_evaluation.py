@@ -1,7 +1,5 @@
 """Whole evaluations in this process: Inspect's own tools, and faults that a task could hide."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Awaitable, Callable

@@ -1,7 +1,5 @@
 """A sandbox is what its task has asked for, or it is not used."""
 
-from __future__ import annotations
-
 import os
 import platform
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Inspect's own checks of a provider, as root and as another user."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import AsyncIterator
 from typing import Any

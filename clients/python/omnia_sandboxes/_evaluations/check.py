@@ -1,7 +1,5 @@
 """Checks a task against the real class and its images, without starting anything."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Turns a compose file into the Containers of its services, and refuses what a sandbox cannot honour."""
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """Reads the text of a compose file as Docker Compose does: its YAML, includes and units."""
 
-from __future__ import annotations
-
 import functools
 import re
 from collections.abc import Mapping

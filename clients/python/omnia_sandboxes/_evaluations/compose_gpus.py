@@ -1,7 +1,5 @@
 """Reads the GPUs that a service of a compose file asks for."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any, NamedTuple

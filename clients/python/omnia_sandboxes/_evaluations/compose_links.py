@@ -1,7 +1,5 @@
 """Reads how the services of a compose file are connected: their networks, their names, and the order of their start."""
 
-from __future__ import annotations
-
 import graphlib
 import re
 from collections.abc import Iterator, Mapping

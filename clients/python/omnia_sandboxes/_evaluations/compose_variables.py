@@ -1,7 +1,5 @@
 """Substitutes variables and reads env files as Docker Compose does, whose rules differ from those of python-dotenv."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from pathlib import Path
@@ -14,7 +12,7 @@ _FILLER = re.compile(r"(?:\s+|#.*)*")
 _NAME = re.compile(rf"(?:export\s+)?(?P<name>[][\w.-]+){_BLANK}*(?:(?P<assigns>[=:]){_BLANK}*|\n|\Z)")
 _VALUE = re.compile(r"""'(?P<single>(?:[^\\']|\\.)*)'|"(?P<double>(?:[^\\"]|\\.)*)"|(?!['"])[^\n]*""", re.DOTALL)
 _ESCAPE = re.compile(r"\\(0\d{0,3}|.)", re.DOTALL)
-_ESCAPED = {**dict(zip('abfnrtv"\\', '\a\b\f\n\r\t\v"\\')), "$": "$$"}
+_ESCAPED = {**dict(zip('abfnrtv"\\', '\a\b\f\n\r\t\v"\\', strict=True)), "$": "$$"}
 
 
 def read_env_file(file: Path, given: Mapping[str, str], earlier: Mapping[str, str] | None = None) -> dict[str, str]:

@@ -1,7 +1,5 @@
 """Reads the volumes of a compose file. A sandbox mounts nothing, so each becomes a folder or a copy, or is refused."""
 
-from __future__ import annotations
-
 import itertools
 import posixpath
 import re

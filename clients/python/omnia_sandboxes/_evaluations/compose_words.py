@@ -1,7 +1,5 @@
 """Splits a command that is given as a string by the rules of Docker Compose, which are not those of a shell."""
 
-from __future__ import annotations
-
 import re
 
 from .container import Words

@@ -1,7 +1,5 @@
 """What a task asks of its container, whichever harness or file it comes from."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field, replace
 from pathlib import Path

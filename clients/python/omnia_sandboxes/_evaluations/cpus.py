@@ -1,7 +1,5 @@
 """Pins a sandbox to the CPUs of a cpuset, and finds out whether it has had to wait for a CPU."""
 
-from __future__ import annotations
-
 import re
 
 from .compose_file import cpu_list
@@ -25,7 +23,7 @@ def after_pinning(wanted: tuple[int, ...], output: str) -> tuple[dict[str, str],
     if not re.fullmatch(r"[\d,-]+", allowed) or cpu_list("Cpus_allowed_list", allowed) != wanted:
         detail = f"the task asks for {len(wanted)} particular CPUs, and its sandbox has the CPUs {allowed or '?':.80}"
         return {}, [Difference("cpuset", detail)]
-    of_limit = [name for name, value in zip(_WORKER_VARIABLES, values) if value and value == values[-1]]
+    of_limit = [name for name, value in zip(_WORKER_VARIABLES, values, strict=False) if value and value == values[-1]]
     return dict.fromkeys(of_limit, str(len(wanted))), []
 
 

@@ -1,7 +1,5 @@
 """The ways in which a sandbox can differ from Docker, and which of them stop a run. The manual has the same list."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
@@ -118,7 +116,7 @@ class Policy:
         lines = []
         for name, cases in found.items():
             if cases and KINDS[name].printed:
-                tasks, details = zip(*cases)
+                tasks, details = zip(*cases, strict=True)
                 level = self._level(name)
                 named = some(tasks, TASKS_OF_ERROR if level == "error" else EXAMPLES)
                 lines.append(f"{name} ({level}) in {', '.join(named)}")

@@ -1,7 +1,5 @@
 """What the providers for evaluation harnesses share: the client, and the sandboxes of a run from start to end."""
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import functools
@@ -174,9 +172,11 @@ class Run:
     async def _create_built(self, name: str, services: Sequence[Container], labels: Labels) -> list[AsyncSandbox]:
         recipes = {each.build for each in services if each.build}
         of_build = {key: value for key, value in labels.items() if key in _KEYS_OF_BUILDS}
-        templates = dict(zip(recipes, await together(self._templates.get(recipe, of_build) for recipe in recipes)))
+        templates = dict(
+            zip(recipes, await together(self._templates.get(recipe, of_build) for recipe in recipes), strict=True)
+        )
         members = members_of(services)
-        for options, each in zip(members.values(), services):
+        for options, each in zip(members.values(), services, strict=True):
             options.update(
                 image=each.image,
                 snapshot=each.build and templates[each.build].id,
@@ -283,7 +283,7 @@ class Run:
                 return
             except Ended:
                 return
-            except (NotReady, Interrupted, Limit, asyncio.TimeoutError) as error:
+            except (TimeoutError, NotReady, Interrupted, Limit) as error:
                 cause = str(error) or cause
                 await asyncio.sleep(1)
             except SandboxError as error:

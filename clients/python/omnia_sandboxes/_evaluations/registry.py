@@ -1,7 +1,5 @@
 """Reads the configuration of an image from its registry, with the caller's Docker credentials."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

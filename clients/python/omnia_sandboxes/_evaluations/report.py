@@ -1,7 +1,5 @@
 """Checks all tasks of a run, and prints what the user has to know about them."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import sys
@@ -53,13 +51,13 @@ class CheckedRun(harness.Run):
             async with turns:
                 try:
                     return await self.checker.check(container)
-                except (NotReady, Limit):
+                except NotReady, Limit:
                     raise
                 except SandboxError as error:
                     return error
 
         distinct = {container for _, container in tasks}
-        results = dict(zip(distinct, await together(map(check, distinct))))
+        results = dict(zip(distinct, await together(map(check, distinct)), strict=True))
         by_task: dict[str, list[Difference]] = {}
         used = []
         for task, container in tasks:

@@ -1,7 +1,5 @@
 """Starts the commands of a task's services in their order, as docker compose up --wait does."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Mapping, Sequence

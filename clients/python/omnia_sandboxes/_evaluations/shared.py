@@ -1,16 +1,12 @@
 """Does work once for all samples of a run."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine, Hashable
 from concurrent import futures
-from typing import Any, TypeVar
+from typing import Any
 
 from .. import _lease
 from .._errors import BuildFailed
-
-T = TypeVar("T")
 
 
 def is_fault_of_task(error: BaseException | None) -> bool:
@@ -24,7 +20,7 @@ class Shared:
     def __init__(self) -> None:
         self._work: dict[Hashable, futures.Future[Any]] = {}
 
-    async def get(self, key: Hashable, start: Callable[[], Coroutine[Any, Any, T]]) -> T:
+    async def get[T](self, key: Hashable, start: Callable[[], Coroutine[Any, Any, T]]) -> T:
         """Starts the work again if it has failed, unless another attempt would fail too."""
         work: futures.Future[T] | None = self._work.get(key)
         if not work or work.done() and work.exception() and not is_fault_of_task(work.exception()):

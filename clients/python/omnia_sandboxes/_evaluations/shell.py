@@ -1,7 +1,5 @@
 """The shell scripts that stand in for settings of a container. They work in bash, dash and BusyBox."""
 
-from __future__ import annotations
-
 import shlex
 import stat
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Does in a new sandbox what Docker does before it starts a container's command."""
 
-from __future__ import annotations
-
 import asyncio
 import posixpath
 from collections.abc import Awaitable, Callable, Sequence
@@ -9,7 +7,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path, PurePosixPath
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from .._asyncio import AsyncSandbox
 from .._commands import AsyncCommands
@@ -22,8 +20,6 @@ from .container import Container, Volume
 from .differences import Difference
 from .report import CheckedRun
 
-T = TypeVar("T")
-
 SCRIPT_SECONDS = 120
 # How many user IDs the kubelet gives a pod by default.
 DEFAULT_IDS = 1 << 16
@@ -33,7 +29,7 @@ NO_OWNERS = "--no-same-owner"
 class Call(Protocol):
     """Makes a call with a provider's own retries, and records its faults."""
 
-    def __call__(self, action: Callable[[], Awaitable[T]], *, repeatable: bool = False) -> Awaitable[T]: ...
+    def __call__[T](self, action: Callable[[], Awaitable[T]], *, repeatable: bool = False) -> Awaitable[T]: ...
 
 
 class Start:
@@ -81,7 +77,7 @@ class Start:
         if not self._checked.class_volumes or not paths:
             return
         found = await self._require("a class with volumes", shell.RESOLVE, *(posixpath.join("/", p) for p in paths))
-        for path, resolved in zip(paths, found.stdout.split("\0")):
+        for path, resolved in zip(paths, found.stdout.split("\0"), strict=False):
             own = PurePosixPath("/", resolved.lstrip("/"))
             for shared, access in self._checked.class_volumes:
                 is_inside = own.is_relative_to(shared)
@@ -188,7 +184,7 @@ class Start:
         # may have a name such as dev.
         may_be_domain = {self.asked.name} - {"default", "main"}
         direct = [name for name in dict(hosts) if name not in may_be_domain]
-        for variable, value in zip(("NO_PROXY", "no_proxy"), result.stdout.splitlines()):
+        for variable, value in zip(("NO_PROXY", "no_proxy"), result.stdout.splitlines(), strict=False):
             if value:
                 self._env[variable] = ",".join([value, *direct])
 

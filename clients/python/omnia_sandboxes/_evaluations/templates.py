@@ -1,7 +1,5 @@
 """Builds the Dockerfiles of a run's tasks, each once for all samples."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import re

@@ -1,18 +1,13 @@
 """Queues the calls that go through a kubeconfig, because the server forwards only 64 of a namespace at once."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 import weakref
 from collections.abc import Awaitable, Callable
-from typing import TypeVar
 
 from .._errors import Limit, SandboxError
 from . import harness
 from .differences import Difference
-
-T = TypeVar("T")
 
 # The rest is left for the sandboxes that are starting.
 CALLS_AT_ONCE = 60
@@ -36,7 +31,7 @@ class Turns:
         self._has_waited = False
         self._waited = 0.0
 
-    async def take(self, action: Callable[[], Awaitable[T]]) -> T:
+    async def take[T](self, action: Callable[[], Awaitable[T]]) -> T:
         """Runs an action in its turn. The action may raise Limit only if it is safe to repeat."""
         if harness.has_token():
             return await action()
@@ -53,7 +48,7 @@ class Turns:
                 self._record_fault(Limit(f"{message} ({WAITING})", "Waiting"))
             raise
 
-    async def _until_admitted(self, action: Callable[[], Awaitable[T]]) -> T:
+    async def _until_admitted[T](self, action: Callable[[], Awaitable[T]]) -> T:
         while True:
             try:
                 return await action()

@@ -1,7 +1,5 @@
 """How a Sandbox object learns that its sandbox has lost files."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 # With this header, the gateway refuses a request if the sandbox has lost files since. Its refusal has the new ID.

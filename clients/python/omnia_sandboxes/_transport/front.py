@@ -1,7 +1,5 @@
 """The gateway's routes beside MCP: its API for one sandbox, and the streams that the sandbox's own token opens."""
 
-from __future__ import annotations
-
 import asyncio
 import copy
 import json
@@ -10,7 +8,7 @@ import struct
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import urlencode
 
 from .. import _gateway, _settings
@@ -22,7 +20,6 @@ from .http import Response
 from .refusals import ReadError, checked, tool_error
 from .wait import Wait, together
 
-T = TypeVar("T")
 RETRY_DELAYS = (0.2, 1.0)
 # How long a call that has broken off waits to learn whether its sandbox has restarted.
 LOSS_CHECK_SECONDS = 30
@@ -34,7 +31,7 @@ STALE_TOKEN = ("Unauthorized", "Suspended", "SandboxEnded")
 RUNTIME_ACTIONS = ("search", "snapshots", "delete-snapshot", "build", "build-progress", "find-upload", "outcome")
 
 
-async def retry(action: Callable[[], Awaitable[T]], deadline: float = math.inf) -> T:
+async def retry[T](action: Callable[[], Awaitable[T]], deadline: float = math.inf) -> T:
     """Repeats an action after a temporary error, until the deadline. The action must be safe to run twice."""
     for delay in RETRY_DELAYS:
         try:
@@ -237,7 +234,7 @@ class Front:
             return
         try:
             (await self._send(grant, "GET", "/health", deadline=http.after(LOSS_CHECK_SECONDS))).close()
-        except (Lost, Ended):
+        except Lost, Ended:
             raise
         except SandboxError as unanswered:
             if unanswered.reason == "Suspended":

@@ -3,8 +3,6 @@
 This uses aiohttp because the time spent in httpx's pool grows quadratically with the number of concurrent calls.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import math
@@ -51,7 +49,7 @@ def reading() -> Iterator[None]:
     """Turns a broken or malformed response into Interrupted."""
     try:
         yield
-    except asyncio.TimeoutError as error:
+    except TimeoutError as error:
         raise interrupted("timed out") from error
     except (aiohttp.ClientError, OSError, ValueError, RuntimeError) as error:
         raise interrupted(error) from error
@@ -213,7 +211,7 @@ async def send(
         raise _connection_error(client, url, error) from None
     except (aiohttp.ClientConnectorError, aiohttp.ConnectionTimeoutError, aiohttp.InvalidURL) as error:
         raise _connection_error(client, url, error) from error
-    except (aiohttp.ClientError, OSError, asyncio.TimeoutError, asyncio.CancelledError):
+    except TimeoutError, aiohttp.ClientError, OSError, asyncio.CancelledError:
         line.cut()
         if source_errors:  # An error of the caller's own file must not pass for a broken connection.
             raise source_errors[0] from None

@@ -1,7 +1,5 @@
 """MCP over HTTP, by which the gateway acquires and releases a sandbox, and calls any of its tools."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The connections of each event loop, which all clients share."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import AsyncGenerator
@@ -56,7 +54,7 @@ class _Pool(aiohttp.TCPConnector):
         Line.current.get().transport = connection.transport
         return connection
 
-    async def close_at_shutdown(self) -> AsyncGenerator[None, None]:
+    async def close_at_shutdown(self) -> AsyncGenerator[None]:
         """asyncio.run has no hook for its end, but it closes asynchronous generators then."""
         try:
             yield
@@ -65,7 +63,7 @@ class _Pool(aiohttp.TCPConnector):
                 await self.close()
 
 
-_POOLS: dict[asyncio.AbstractEventLoop, tuple[_Pool, AsyncGenerator[None, None]]] = {}
+_POOLS: dict[asyncio.AbstractEventLoop, tuple[_Pool, AsyncGenerator[None]]] = {}
 
 
 async def pool() -> aiohttp.TCPConnector:
@@ -77,5 +75,5 @@ async def pool() -> aiohttp.TCPConnector:
         created = _Pool(limit=0, keepalive_timeout=REUSE_SECONDS, resolver=_Resolver(), use_dns_cache=False)
         closer = created.close_at_shutdown()
         _POOLS[loop] = (created, closer)
-        await closer.__anext__()
+        await anext(closer)
     return _POOLS[loop][0]

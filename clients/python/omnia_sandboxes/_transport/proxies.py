@@ -1,7 +1,5 @@
 """What to say about an error response that comes from a proxy in front of the gateway."""
 
-from __future__ import annotations
-
 from aiohttp import ClientResponse
 
 CHART = "(Helm value gateway.ingress.controller)"

@@ -1,7 +1,5 @@
 """Turns the errors of the gateway's API and of a sandbox's streams into exceptions."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 from contextlib import suppress

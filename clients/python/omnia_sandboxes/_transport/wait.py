@@ -1,19 +1,15 @@
 """Repeats a request until what it asks for is ready."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time
 from collections.abc import Awaitable, Callable, Iterable
-from typing import Any, TypeVar
+from typing import Any
 
 from .._blocking import notify
 from .._errors import Interrupted, Limit, NotReady, SandboxError, wrong_option
 from .._output import OnText
 from .http import after
-
-T = TypeVar("T")
 
 # A claim keeps its place in the queue for a minute, so a replica that hangs must be given up sooner.
 POLL_SLACK_SECONDS = 30
@@ -28,7 +24,7 @@ def check_progress(on_progress: OnText | None) -> None:
         raise wrong_option("on_progress", on_progress, "a function that takes a string")
 
 
-async def together(calls: Iterable[Awaitable[T]]) -> list[T]:
+async def together[T](calls: Iterable[Awaitable[T]]) -> list[T]:
     """Runs calls at once, and cancels the others as soon as one fails."""
     tasks = [asyncio.ensure_future(call) for call in calls]
     try:

@@ -1,7 +1,5 @@
 """Runs a command as Harbor's Docker environment does."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Any, Literal

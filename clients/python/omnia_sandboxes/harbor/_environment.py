@@ -1,7 +1,5 @@
 """The environment of a Harbor trial: its sandboxes, and the commands and files in them."""
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import os
@@ -10,7 +8,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import harbor
 from harbor.environments.base import BaseEnvironment, ExecResult, SandboxBuildFailedError
@@ -42,7 +40,6 @@ from ._faults import Faults, of_trial
 from ._task import MAIN_SERVICE
 from ._trial import watch_calling_trial
 
-T = TypeVar("T")
 # Harbor's Docker environment transfers files as root, whoever runs the commands.
 ROOT = "root"
 # How long a sandbox may take to show that it is still there.
@@ -219,7 +216,7 @@ class OmniaEnvironment(BaseEnvironment):
     async def _start(self, force_build: bool) -> None:
         with self._faults.watching():
             checked, sandboxes = await self._create(force_build)
-            services = list(zip(checked.services, sandboxes))
+            services = list(zip(checked.services, sandboxes, strict=True))
             self._sandboxes = {each.container.name: sandbox for each, sandbox in services}
             starts = [Start(self._run, each, sandbox, self._in_turn) for each, sandbox in services]
             for container in await together(start.prepare() for start in starts):
@@ -268,7 +265,7 @@ class OmniaEnvironment(BaseEnvironment):
             await asyncio.wait_for(sandbox.files.exists("/"), PROBE_SECONDS)
         except SandboxError as error:
             self._faults.record(error)
-        except asyncio.TimeoutError:
+        except TimeoutError:
             self._faults.record(Interrupted(f"it has not answered for {PROBE_SECONDS} seconds", "Interrupted"))
 
     async def _started(self, service: str = MAIN_SERVICE) -> AsyncSandbox:
@@ -291,12 +288,12 @@ class OmniaEnvironment(BaseEnvironment):
             self._last_call_was_cancelled = True
             raise
 
-    async def _repeat(self, action: Callable[[AsyncSandbox], Awaitable[T]], service: str = MAIN_SERVICE) -> T:
+    async def _repeat[T](self, action: Callable[[AsyncSandbox], Awaitable[T]], service: str = MAIN_SERVICE) -> T:
         """Makes a call that is safe to repeat, so that the end of a gateway does not cost the trial."""
         async with self._call(service) as sandbox:
             return await self._in_turn(lambda: action(sandbox), repeatable=True)
 
-    async def _in_turn(self, action: Callable[[], Awaitable[T]], *, repeatable: bool = False) -> T:
+    async def _in_turn[T](self, action: Callable[[], Awaitable[T]], *, repeatable: bool = False) -> T:
         result = await self._turns.take(functools.partial(retry, action) if repeatable else action)
         if isinstance(result, CommandResult) and result.notice:
             self.logger.debug("Notice of the sandbox: %s", result.notice)  # The trial's log has this level too.

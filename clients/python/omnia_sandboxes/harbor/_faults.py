@@ -4,8 +4,6 @@ Harbor and its agents swallow many errors, for example of downloads. So a trial'
 later call in any of its sandboxes raises it again.
 """
 
-from __future__ import annotations
-
 import asyncio
 import weakref
 from collections.abc import Callable, Iterator

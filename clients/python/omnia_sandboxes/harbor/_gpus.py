@@ -1,7 +1,5 @@
 """Gives a task the GPUs of Harbor's settings, and refuses it if the class has too few."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

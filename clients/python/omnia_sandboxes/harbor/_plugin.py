@@ -1,7 +1,5 @@
 """The plugin for Harbor's jobs. An environment sees only its own trial."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import cache, partial
 

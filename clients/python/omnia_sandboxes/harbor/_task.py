@@ -1,7 +1,5 @@
 """What a Harbor task's environment folder asks for, and which of it a sandbox cannot provide."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

@@ -4,12 +4,9 @@ Harbor gives an environment neither its trial's result nor a way to have the tri
 error as 0. So the trial and its queue are taken from the variables of the environment's callers.
 """
 
-from __future__ import annotations
-
 import inspect
 import shutil
 from contextvars import ContextVar
-from typing import TypeVar
 
 from harbor.models.trial.result import TrialResult
 from harbor.trial.queue import TrialQueue
@@ -18,7 +15,6 @@ from harbor.utils.logger import logger
 
 from ._faults import Faults, RuntimeRequestError, of_trial
 
-T = TypeVar("T")
 # How often a trial is repeated after a fault that may pass, unless the job has retries of its own.
 RETRIES = 3
 
@@ -58,7 +54,7 @@ def _is_ours_to_repeat(queue: TrialQueue, faults: Faults, result: TrialResult) -
     return has_fault and is_left_to_us and faults.may_pass and _retries.get() < RETRIES
 
 
-def _caller(kind: type[T]) -> T | None:
+def _caller[T](kind: type[T]) -> T | None:
     frame = inspect.currentframe()
     while frame:
         if isinstance(found := frame.f_locals.get("self"), kind):

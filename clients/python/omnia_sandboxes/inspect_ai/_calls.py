@@ -4,8 +4,6 @@ Inspect shows some errors to the model and goes on: TimeoutError, SandboxUnavail
 what the task has caused is raised as one of these. Everything else is a fault, and stays a SandboxError.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import math
@@ -15,7 +13,7 @@ import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import asdict
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from inspect_ai.log import transcript
 from inspect_ai.util import (
@@ -35,8 +33,6 @@ from .._evaluations.shell import limited
 from .._evaluations.start import Start
 from .._evaluations.turns import Turns
 from .._results import CommandResult
-
-T = TypeVar("T")
 
 # How long a call is repeated while the gateway or the sandbox cannot be reached.
 OUTAGE_SECONDS = 60
@@ -154,10 +150,10 @@ class Calls:
             await asyncio.wait_for(self.sandbox.files.exists("/"), PROBE_SECONDS)
         except SandboxError as error:
             self.fault = error
-        except asyncio.TimeoutError:
+        except TimeoutError:
             self.fault = Interrupted(f"the sandbox has not answered for {PROBE_SECONDS} seconds", "Interrupted")
 
-    async def _call(self, action: Callable[[], Awaitable[T]], *, repeatable: bool = False) -> T:
+    async def _call[T](self, action: Callable[[], Awaitable[T]], *, repeatable: bool = False) -> T:
         """Repeats an action that has not reached the sandbox, or that may run twice. It records a fault."""
         temporary = (NotReady, Limit, Interrupted) if repeatable else (NotReady, Limit)
         deadline = math.inf

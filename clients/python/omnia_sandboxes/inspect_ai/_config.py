@@ -1,7 +1,5 @@
 """What a task of Inspect AI asks of its sandbox."""
 
-from __future__ import annotations
-
 from pydantic import BaseModel, ConfigDict, Field
 
 

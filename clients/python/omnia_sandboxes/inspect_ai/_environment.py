@@ -1,7 +1,5 @@
 """The environment of a sample, and the hooks with which Inspect AI starts and cleans up an evaluation."""
 
-from __future__ import annotations
-
 import getpass
 import logging
 import math
@@ -116,7 +114,7 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
         labels = {"task": task_name, "sample": sample, OWNER_KEY: _owner()}
         containers = [each.container for each in checked.services]
         sandboxes = await run.create(f"sample {sample} of {task_name}", containers, labels)
-        calls = [Calls(run, service, sandbox) for service, sandbox in zip(checked.services, sandboxes)]
+        calls = [Calls(run, service, sandbox) for service, sandbox in zip(checked.services, sandboxes, strict=True)]
         try:
             services = await start_all(await together(each.prepare() for each in calls), run.start_seconds)
         except BaseException:
@@ -124,7 +122,7 @@ class OmniaSandboxEnvironment(SandboxEnvironment):
             raise
         environments = {  # As in Docker, a service that has done its work is left out.
             container.name: cls(run, each, service)
-            for container, each, service in zip(containers, calls, services)
+            for container, each, service in zip(containers, calls, services, strict=True)
             if container is checked.container or not service.has_ended
         }
         _remaining.update(environments.values())
@@ -270,6 +268,6 @@ def _void_scores() -> None:
 def _owner() -> str:
     try:
         user = getpass.getuser()
-    except (KeyError, OSError):  # A container's user may have no name.
+    except KeyError, OSError:  # A container's user may have no name.
         user = str(os.getuid())
     return f"{user}@{socket.gethostname()}"[: harness.MAX_METADATA_CHARACTERS]

@@ -1,7 +1,5 @@
 """Finds the container that a task of Inspect AI would get from Docker."""
 
-from __future__ import annotations
-
 import inspect
 import os
 from collections.abc import Mapping, Sequence

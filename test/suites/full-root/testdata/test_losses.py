@@ -2,7 +2,7 @@
 
 import subprocess
 import unittest
-from typing import Callable
+from collections.abc import Callable
 
 from losses import when_reachable
 from omnia_sandboxes import Interrupted, Lost, Sandbox

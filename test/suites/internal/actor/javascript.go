@@ -25,7 +25,7 @@ func (p Person) WithKey() string {
 		"\nexport no_proxy='*' OPENAI_AGENTS_DISABLE_TRACING=1; cd \"$ROOT/test/e2b\"; "
 }
 
-// UsesOlderE2B needs only the machine's own Node, which may be too old for further options of --test.
+// UsesOlderE2B runs the tests of E2B's SDK with its older version.
 func (c Coder) UsesOlderE2B() {
 	require.NoError(c.T, c.InstallE2BPackages(c.T.Context()))
 	c.Inits(framework.DebianImage, "--e2b")

@@ -4,12 +4,9 @@ import subprocess
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from typing import TypeVar
 
 from omnia_sandboxes import CommandResult, Interrupted, Lost, NotReady, Sandbox
 from support import NAMESPACE, kubectl, pod_of
-
-T = TypeVar("T")
 
 
 def restart_container(sandbox: Sandbox) -> None:
@@ -25,13 +22,13 @@ def delete_pod(sandbox: Sandbox) -> None:
     kubectl("delete", "pod", pod_of(sandbox))
 
 
-def when_reachable(call: Callable[..., T], *arguments: object) -> T:
+def when_reachable[T](call: Callable[..., T], *arguments: object) -> T:
     """Repeats a call until the gateway has found the sandbox's new container."""
     deadline = time.monotonic() + 180
     while True:
         try:
             return call(*arguments)
-        except (Interrupted, NotReady):
+        except Interrupted, NotReady:
             if time.monotonic() > deadline:
                 raise
             time.sleep(0.1)

@@ -26,7 +26,7 @@ def values_until_lost():
             value, state = sandbox.commands.run(
                 'echo "[$API_KEY]" $(test -e /tmp/old && echo old || echo new)'
             ).stdout.split()
-        except (Interrupted, Lost, NotReady):
+        except Interrupted, Lost, NotReady:
             continue
         seen.add(value == f"[{secret}]")
         if state == "new":
