@@ -13,7 +13,7 @@ for requirements in test/e2b/python/requirements/*.txt; do
 done
 
 # What smolagents installs in a sandbox, for the Python of the harness's NewestPythonImage.
-wheels=(--python-version=3.15 numpy==2.5.5 pillow==13.0.0)
+wheels=(--python-version=3.15 numpy==2.6.0 pillow==13.1.0)
 if [[ $(cat bin/python-e2b-wheels.installed 2>/dev/null) != "${wheels[*]}" ]]; then
 	rm -rf bin/python-e2b-wheels{,.installed}
 	bin/python-e2b-newest/bin/pip download --quiet --disable-pip-version-check --only-binary=:all: \
