@@ -79,7 +79,7 @@ func leadToProxy(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
 	class := &s.Spec.Class
 	hostname := cmp.Or(pod.Spec.Hostname, pod.Name)
 	variables := slices.Concat(variablesOf(class), s.Spec.Egress.Env, proxyVariables(s, hostname, network))
-	env := environment(variables)
+	env := keepEarlier(environment(variables), pod.Spec.Containers[0].Env)
 	if !s.Spec.Class.HasTransparentNetwork() {
 		for i := range env {
 			if strings.EqualFold(env[i].Name, "NO_PROXY") {
@@ -91,13 +91,22 @@ func leadToProxy(pod *corev1.Pod, s *v1alpha1.Sandbox, network Network) {
 			pod.Spec.HostAliases = append(pod.Spec.HostAliases, corev1.HostAlias{IP: network.ProxyIP, Hostnames: hosts})
 		}
 	}
-	main := &pod.Spec.Containers[0]
-	for _, earlier := range main.Env {
-		if !slices.ContainsFunc(env, func(variable corev1.EnvVar) bool { return variable.Name == earlier.Name }) {
-			env = append(env, earlier)
+	pod.Spec.Containers[0].Env = env
+}
+
+// keepEarlier adds to env the variables that earlier builders have set. They take precedence, except for the empty ones
+// that only hide the API server.
+func keepEarlier(env, earlier []corev1.EnvVar) []corev1.EnvVar {
+	for _, variable := range earlier {
+		i := slices.IndexFunc(env, func(other corev1.EnvVar) bool { return other.Name == variable.Name })
+		switch {
+		case i < 0:
+			env = append(env, variable)
+		case !slices.Contains(apiServerVariables, variable.Name):
+			env[i] = variable
 		}
 	}
-	main.Env = env
+	return env
 }
 
 func inTools(file string) string { return v1alpha1.ToolsPath + "/" + file }
