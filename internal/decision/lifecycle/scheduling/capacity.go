@@ -179,17 +179,17 @@ func (p Capacity) Decide() Decision {
 	lacking := 0                // capacity, for claims
 	for _, claim := range waiting {
 		placement := Placement{Claim: claim, Sandbox: bound[claim.UID], Verdict: lifecycle.Creating()}
-		available := available
+		forClaim := available
 		if lacking > 0 { // what is left is kept for a group that needs more
-			available = 0
+			forClaim = 0
 		}
 		switch {
 		case groupOf[claim.UID] != nil:
-			placement = p.decideMember(claim, groupOf[claim.UID], session, available)
+			placement = p.decideMember(claim, groupOf[claim.UID], session, forClaim)
 		case placement.Sandbox == nil:
-			placement = p.decide(claim, session, free, available)
+			placement = p.decide(claim, session, free, forClaim)
 		case needsCapacity(claim, placement.Sandbox):
-			placement = p.wake(claim, placement.Sandbox, free, available)
+			placement = p.wake(claim, placement.Sandbox, free, forClaim)
 		}
 		if p.awaitsHandover(placement, soon) {
 			out.Recheck = time.Second // no event reports that the pod is discarded instead
