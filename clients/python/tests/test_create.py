@@ -1,12 +1,17 @@
 """What create, users and boot IDs do when the other side is busy or replaced, against a scripted server."""
 
 import asyncio
+import base64
 import json
 import math
+import os
+import tempfile
 import threading
 import unittest
 from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from unittest.mock import patch
 
 from omnia_sandboxes import (
     AsyncSandbox,
@@ -183,6 +188,18 @@ class CreateTest(unittest.TestCase):
         names = "Omnia-Mount-Role", "Omnia-Mount-Id", "Omnia-Replaces-Session", "X-Omnia-Delegation"
         for name, value in zip(names, mount.values(), strict=True):
             self.assertEqual([headers[name] for headers in self.server.headers], [value, value, None])
+
+    def test_the_namespace_is_the_pods_or_else_the_tokens(self):
+        file = Path(self.enterContext(tempfile.TemporaryDirectory()), "namespace")
+        self.enterContext(patch("omnia_sandboxes._gateway.NAMESPACE_FILE", file))
+        self.enterContext(patch.dict(os.environ, OMNIA_SANDBOX_NAMESPACE=""))
+        self.client = Client(self.client._url, token="opaque")
+        self.assertRaisesRegex(SandboxError, "OMNIA_SANDBOX_NAMESPACE", self.create)
+        claims = base64.urlsafe_b64encode(b'{"sub": "system:serviceaccount:token:a"}').decode().rstrip("=")
+        self.client = Client(self.client._url, token=f"a.{claims}.b")
+        self.assertIn("/mcp/token/", self.create().mcp_url)
+        file.write_text("pod\n")
+        self.assertIn("/mcp/pod/", self.create().mcp_url)
 
     def test_kill_leaves_other_instances_alone(self):
         self.create(session="s").kill()

@@ -40,12 +40,3 @@ class Gateway(unittest.TestCase):
             file.write_text(token + "\n")
             self.assertEqual(self.sandbox.get_info().session, self.sandbox.session)
             self.assertEqual(self.sandbox.mcp_headers(), {"Authorization": f"Bearer {token}"})
-
-    def test_the_namespace_is_the_pods_or_else_the_tokens(self) -> None:
-        file = Path(self.enterContext(tempfile.TemporaryDirectory()), "namespace")
-        with patch("omnia_sandboxes._gateway.NAMESPACE_FILE", file), patch.dict(os.environ, OMNIA_SANDBOX_NAMESPACE=""):
-            self.assertEqual(Sandbox.connect("agent", self.sandbox.session).mcp_url, self.sandbox.mcp_url)
-            with patch.dict(os.environ, OMNIA_SANDBOX_TOKEN="opaque"):
-                self.assertRaisesRegex(SandboxError, "OMNIA_SANDBOX_NAMESPACE", Sandbox.list, "agent")
-            file.write_text("other\n")
-            self.assertRaisesRegex(Forbidden, "other", Sandbox.list, "agent")

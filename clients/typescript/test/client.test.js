@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import fs from "node:fs";
+import http from "node:http";
 import net from "node:net";
 import { tmpdir } from "node:os";
 import { after, test } from "node:test";
@@ -82,7 +83,11 @@ test("the token file is read for every call", async () => {
 const inPod = fs.existsSync("/var/run/secrets/kubernetes.io/serviceaccount/namespace");
 test("outside a pod, the namespace is the token's", { skip: inPod }, async (t) => {
   setVariable(t, "OMNIA_SANDBOX_NAMESPACE", "");
-  assert.equal(await greet(), "hello");
+  // The gateway does not know this token, so the namespace shows only in the request.
+  const claims = Buffer.from('{"sub": "system:serviceaccount:token:a"}').toString("base64url");
+  const { mock } = t.mock.method(http, "request");
+  await assert.rejects(Sandbox.list("agent", { client: new Client({ token: `a.${claims}.b` }) }), Forbidden);
+  assert.equal(mock.calls[0].arguments[0], `${url}/api/search/token/agent`);
   await assert.rejects(greet(new Client({ token: "opaque" })), /OMNIA_SANDBOX_NAMESPACE/);
 });
 
