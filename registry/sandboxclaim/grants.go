@@ -104,6 +104,6 @@ func (g *Grants) Link(ctx context.Context, claim *sandbox.SandboxClaim,
 // NoToolServer is the error for a request that needs a tool server, which the claim's class lacks.
 func NoToolServer(claim *sandbox.SandboxClaim) error {
 	return refusal.New(v1alpha1.StatusReasonNoToolServer, claim.Name,
-		"class %s has no toolServer, which variables, processes, streamed files and previews need: add it to the class",
+		"class %s has no toolServer, which commands, files, variables and previews need: add it to the class",
 		claim.Spec.ClassRef.Name)
 }
