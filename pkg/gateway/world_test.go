@@ -134,6 +134,9 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	defer w.mu.Unlock()
 	if w.refusesGateway {
 		out.WriteHeader(http.StatusUnauthorized)
+	}
+	if w.refusesGateway || r.Method == http.MethodGet { // discovery
+		_ = json.NewEncoder(out).Encode(metav1.APIResourceList{})
 		return
 	}
 	if !w.anyToken {

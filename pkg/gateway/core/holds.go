@@ -109,7 +109,7 @@ func (g *Gateway) renewWhileAllowed(ctx context.Context, sandbox *sandboxclient.
 	_, isKey := callertoken.ReadKey(tokenOf(ctx))
 	// Any other token gets a 401 also when it has merely expired, such as that of a local gateway's kubeconfig.
 	seen := access{conclusive: (isGrant || isKey) && g.OwnSeal == nil, confirmed: g.Clock.Now()}
-	for pause := firstRenewal; await.Timer(ctx, g.Clock.After(pause)) == nil; {
+	for pause := firstRenewal; await.Timer(ctx, g.Clock.NewTimer(pause).C()) == nil; {
 		if pause = g.answers.prolong(reused, sandbox.UID); pause > 0 && !grant.Expired(g.Clock.Now()) {
 			seen.confirmed = g.Clock.Now()
 			continue
