@@ -31,7 +31,7 @@ def members(name: str, cls: type, exported: Collection[str], outer: tuple[type, 
     # Attributes of instances exist only as annotations, or as assignments in the source.
     assigned = re.findall(r"\bself\.([a-z]\w*)", source)
     constructed = dict(re.findall(r"\bself\.([a-z]\w*) = (\w+)\(", source))
-    for member in {*vars(cls), *vars(cls).get("__annotations__", {}), *assigned}:
+    for member in {*vars(cls), *inspect.get_annotations(cls), *assigned}:
         # Programs cannot call the constructor of a class that is not exported.
         if member.startswith("_") and member not in PROTOCOLS and (member != "__init__" or outer):
             continue
@@ -40,7 +40,7 @@ def members(name: str, cls: type, exported: Collection[str], outer: tuple[type, 
         path, leads_to = f"{name}.{member}", constructed.get(member, "")
         if inspect.isfunction(value) or inspect.ismethod(value):
             yield from parameters(path, value)
-            path, leads_to = f"{path}.()", str(inspect.signature(value).return_annotation)
+            path, leads_to = f"{path}.()", getattr(inspect.signature(value).return_annotation, "__name__", "")
         inner = vars(sys.modules[cls.__module__]).get(leads_to)
         if leads_to in exported or not inspect.isclass(inner) or inner in (cls, *outer):
             continue

@@ -59,18 +59,13 @@ type REST struct {
 	space  space
 }
 
-var (
-	_ rest.StandardStorage    = &REST{}
-	_ rest.ShortNamesProvider = &REST{}
-)
-
 func (*REST) ShortNames() []string { return []string{"ags"} }
 
 // NewREST builds the storage.
 func NewREST(c Config) (*REST, error) {
 	rules := strategy{DeclarativeValidation: rest.DeclarativeValidation{Scheme: c.Scheme}}
-	store, err := kind.NewStore(rules, tableConvertor{},
-		generic.StoreOptions{RESTOptions: c.RESTOptions, AttrFunc: sharing.Attributes(getAttrs)})
+	store, err := kind.NewStore(rules, restutil.Table(columns, cells),
+		generic.StoreOptions{RESTOptions: c.RESTOptions, AttrFunc: sharing.Attributes(restutil.Attributes(selectable))})
 	if err != nil {
 		return nil, err
 	}

@@ -6,17 +6,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
-	"k8s.io/apiserver/pkg/registry/generic"
 	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
 	"k8s.io/apiserver/pkg/registry/rest"
 	"k8s.io/utils/ptr"
@@ -120,15 +117,13 @@ func beginStatusUpdate(ctx context.Context, obj, _ runtime.Object, _ *metav1.Upd
 	return func(context.Context, bool) {}, nil
 }
 
-// getAttrs gives the labels and fields for selectors.
-func getAttrs(obj runtime.Object) (labels.Set, fields.Set, error) {
-	s, ok := obj.(*sandbox.AgentSession)
-	if !ok {
-		return nil, nil, fmt.Errorf("selecting AgentSessions: got a %T", obj)
+// selectable gives the fields for selectors, besides the name and the namespace.
+func selectable(s *sandbox.AgentSession) fields.Set {
+	return fields.Set{
+		"spec.agentRef.name":    s.Spec.AgentRef.Name,
+		"status.principal.user": ptr.Deref(s.Status.Principal, sandbox.Principal{}).User,
+		"status.phase":          string(s.Status.Phase),
 	}
-	return s.Labels, generic.AddObjectMetaFieldsSet(fields.Set{
-		"spec.agentRef.name": s.Spec.AgentRef.Name, "status.principal.user": ptr.Deref(s.Status.Principal, sandbox.Principal{}).User, "status.phase": string(s.Status.Phase),
-	}, &s.ObjectMeta, true), nil
 }
 
 // versioned converts a session for internal/decision/agentsession. The two share their memory.

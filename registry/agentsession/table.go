@@ -2,7 +2,6 @@ package agentsession
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -11,8 +10,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
-
-type tableConvertor struct{}
 
 var columns = []metav1.TableColumnDefinition{
 	restutil.NameColumn,
@@ -27,19 +24,17 @@ var columns = []metav1.TableColumnDefinition{
 	{Name: "Message", Type: "string", Priority: 1, Description: "The Ready condition's message."},
 }
 
-func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
-	return restutil.Table(obj, options, columns, func(item runtime.Object, age string) []any {
-		s, outcome, readyIn := versioned(item), "-", "-"
-		if s.Ended() {
-			outcome = string(s.Status.Outcome.Result)
-		}
-		if s.Status.ReadyIn != nil {
-			readyIn = fmt.Sprintf("%.2fs", s.Status.ReadyIn.Seconds())
-		}
-		ready := v1alpha1.ReadyCondition(s.Status.Conditions)
-		return []any{
-			s.Name, s.AgentName(), cmp.Or(s.User(), "-"), restutil.PrintPhase(string(s.Status.Phase), s.DeletionTimestamp), outcome, readyIn, age,
-			ready.Reason, s.Status.SandboxName, ready.Message,
-		}
-	})
+func cells(item runtime.Object, age string) []any {
+	s, outcome, readyIn := versioned(item), "-", "-"
+	if s.Ended() {
+		outcome = string(s.Status.Outcome.Result)
+	}
+	if s.Status.ReadyIn != nil {
+		readyIn = fmt.Sprintf("%.2fs", s.Status.ReadyIn.Seconds())
+	}
+	ready := v1alpha1.ReadyCondition(s.Status.Conditions)
+	return []any{
+		s.Name, s.AgentName(), cmp.Or(s.User(), "-"), restutil.PrintPhase(string(s.Status.Phase), s.DeletionTimestamp), outcome, readyIn, age,
+		ready.Reason, s.Status.SandboxName, ready.Message,
+	}
 }

@@ -29,17 +29,12 @@ type REST struct {
 	reader *txn.Reader
 }
 
-var (
-	_ rest.StandardStorage    = &REST{}
-	_ rest.ShortNamesProvider = &REST{}
-)
-
 func (*REST) ShortNames() []string { return []string{"conn"} }
 
 // NewREST builds the storage. secrets says who may get a Secret of the host cluster.
 func NewREST(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, secrets authorizer.Authorizer, clock clock.PassiveClock) (*REST, error) {
 	rules := strategy{DeclarativeValidation: rest.DeclarativeValidation{Scheme: scheme}, clock: clock}
-	store, err := kind.NewStore(rules, tableConvertor{}, generic.StoreOptions{RESTOptions: getter})
+	store, err := kind.NewStore(rules, restutil.Table(columns, cells), generic.StoreOptions{RESTOptions: getter})
 	if err != nil {
 		return nil, err
 	}

@@ -2,20 +2,16 @@ package connection
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"strings"
 
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
-
-type tableConvertor struct{}
 
 var columns = []metav1.TableColumnDefinition{
 	restutil.NameColumn,
@@ -28,21 +24,18 @@ var columns = []metav1.TableColumnDefinition{
 	{Name: "Message", Type: "string", Priority: 1, Description: "The Ready condition's message."},
 }
 
-func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
-	return restutil.Table(obj, options, columns, func(item runtime.Object, age string) []any {
-		c := item.(*sandbox.Connection)
-		var credentials []string
-		for _, credential := range c.Spec.Credentials {
-			credentials = append(credentials, string(credential.Type))
-		}
-		ready := v1alpha1.ReadyCondition(c.Status.Conditions)
-		checked := apimeta.FindStatusCondition(c.Status.Conditions, v1alpha1.ConditionCredentialsChecked)
-		if checked != nil {
-			ready = cmp.Or(ready, *checked)
-		}
-		types := cmp.Or(strings.Join(credentials, ","), "<none>")
-		return []any{c.Name, hosts(c), tlsMode(c), types, string(ready.Status), age, ready.Message}
-	})
+func cells(c *sandbox.Connection, age string) []any {
+	var credentials []string
+	for _, credential := range c.Spec.Credentials {
+		credentials = append(credentials, string(credential.Type))
+	}
+	ready := v1alpha1.ReadyCondition(c.Status.Conditions)
+	checked := apimeta.FindStatusCondition(c.Status.Conditions, v1alpha1.ConditionCredentialsChecked)
+	if checked != nil {
+		ready = cmp.Or(ready, *checked)
+	}
+	types := cmp.Or(strings.Join(credentials, ","), "<none>")
+	return []any{c.Name, hosts(c), tlsMode(c), types, string(ready.Status), age, ready.Message}
 }
 
 func hosts(c *sandbox.Connection) string {

@@ -53,6 +53,7 @@ type SourceFinder func(ctx context.Context, name string, uid types.UID) (Source,
 
 // PromoteREST serves a subresource that starts a promotion and waits for its end.
 type PromoteREST struct {
+	restutil.Subresource[sandbox.SandboxSync]
 	versions    *Versions
 	subresource string
 	find        SourceFinder
@@ -60,14 +61,10 @@ type PromoteREST struct {
 
 // Action returns the subresource that promotes such sources.
 func (v *Versions) Action(subresource string, find SourceFinder) *PromoteREST {
-	return &PromoteREST{v, subresource, find}
+	return &PromoteREST{versions: v, subresource: subresource, find: find}
 }
 
 var _ rest.NamedCreater = &PromoteREST{}
-
-func (*PromoteREST) New() runtime.Object { return &sandbox.SandboxSync{} }
-
-func (*PromoteREST) Destroy() {} // the main resource destroys the store
 
 func (r *PromoteREST) Create(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc, options *metav1.CreateOptions) (runtime.Object, error) {
 	body, err := checkBody(ctx, r.subresource, name, obj, admit)

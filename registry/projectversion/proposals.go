@@ -13,6 +13,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/workspacerules"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
 // outcomeInterval is how many seconds a caller of outcome waits between calls. A person may take days, so no call
@@ -62,6 +63,7 @@ func (v *Versions) checkApprover(ctx context.Context, spec *v1alpha1.ProjectVers
 // OutcomeREST serves projectversions/{name}/outcome, which tells an agent what has become of its changes, also after
 // its claim has ended.
 type OutcomeREST struct {
+	restutil.Subresource[sandbox.SandboxSync]
 	versions *Versions
 	// mayActFor returns an error unless the caller may act for this AgentRuntime.
 	mayActFor func(ctx context.Context, runtime string) error
@@ -69,14 +71,10 @@ type OutcomeREST struct {
 
 // Outcome returns the subresource outcome.
 func (v *Versions) Outcome(mayActFor func(ctx context.Context, runtime string) error) *OutcomeREST {
-	return &OutcomeREST{v, mayActFor}
+	return &OutcomeREST{versions: v, mayActFor: mayActFor}
 }
 
 var _ rest.NamedCreater = &OutcomeREST{}
-
-func (*OutcomeREST) New() runtime.Object { return &sandbox.SandboxSync{} }
-
-func (*OutcomeREST) Destroy() {} // the main resource destroys the store
 
 // Create answers with the latest proposal of the named version's series, or with the version if it has made none.
 func (r *OutcomeREST) Create(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc,

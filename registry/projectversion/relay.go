@@ -24,6 +24,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/handover"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/recordstore"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
 // podInterval is how often a call looks whether the pod listens, because no watch reports a line in a log.
@@ -39,6 +40,7 @@ type podConn interface {
 
 // relay connects the caller who requested a version to its workspace pod. The server stores nothing that passes.
 type relay struct {
+	restutil.Subresource[sandbox.ProjectVersion]
 	versions *Versions
 	// dial makes one attempt to connect.
 	dial func(context.Context, *sandbox.ProjectVersion) (podConn, error)
@@ -46,15 +48,11 @@ type relay struct {
 
 // Relays returns the subresources diff and proxy.
 func (v *Versions) Relays(pods corev1client.PodsGetter, ring func() keys.Ring) (*DiffREST, *TransferREST) {
-	r := relay{v, func(ctx context.Context, version *sandbox.ProjectVersion) (podConn, error) {
+	r := relay{versions: v, dial: func(ctx context.Context, version *sandbox.ProjectVersion) (podConn, error) {
 		return dialPod(ctx, pods.Pods(version.Namespace), ring(), version)
 	}}
 	return &DiffREST{r}, &TransferREST{r}
 }
-
-func (relay) New() runtime.Object { return &sandbox.ProjectVersion{} }
-
-func (relay) Destroy() {} // the main resource destroys the store
 
 func (relay) NewConnectOptions() (runtime.Object, bool, string) { return nil, false, "" }
 

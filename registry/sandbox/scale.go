@@ -12,11 +12,15 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
 // ScaleREST serves sandboxes/{name}/scale, which is always 1. Kubernetes asks for it when a PodDisruptionBudget with maxUnavailable or a
 // percentage selects a sandbox's pod: without an answer the budget would block every eviction.
-type ScaleREST struct{ store *genericregistry.Store }
+type ScaleREST struct {
+	restutil.Subresource[autoscalingv1.Scale]
+	store *genericregistry.Store
+}
 
 var (
 	_ rest.Getter                   = &ScaleREST{}
@@ -27,10 +31,6 @@ var (
 func (*ScaleREST) GroupVersionKind(schema.GroupVersion) schema.GroupVersionKind {
 	return autoscalingv1.SchemeGroupVersion.WithKind("Scale")
 }
-
-func (*ScaleREST) New() runtime.Object { return &autoscalingv1.Scale{} }
-
-func (*ScaleREST) Destroy() {} // the main resource destroys the store
 
 func (r *ScaleREST) Get(ctx context.Context, name string, options *metav1.GetOptions) (runtime.Object, error) {
 	obj, err := r.store.Get(ctx, name, options)

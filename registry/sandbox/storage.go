@@ -31,19 +31,14 @@ type Storage struct {
 
 type REST struct{ *genericregistry.Store }
 
-var (
-	_ rest.StandardStorage    = &REST{}
-	_ rest.ShortNamesProvider = &REST{}
-)
-
 func (*REST) ShortNames() []string { return []string{"sbx"} }
 
 // NewStorage builds the storage. etcd is for writes in the transaction of another registry. Sandboxes that were created before storeSince are given to no
 // claim.
 func NewStorage(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, etcd *txn.Client, clock clock.PassiveClock, storeSince time.Time) (*Storage, error) {
 	rules := strategy{DeclarativeValidation: rest.DeclarativeValidation{Scheme: scheme}, clock: clock}
-	store, err := kind.NewStore(rules, tableConvertor{},
-		generic.StoreOptions{RESTOptions: getter, AttrFunc: sharing.Attributes(getAttrs)})
+	store, err := kind.NewStore(rules, restutil.Table(columns, cells),
+		generic.StoreOptions{RESTOptions: getter, AttrFunc: sharing.Attributes(restutil.Attributes(selectable))})
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +58,7 @@ func NewStorage(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, etcd *
 		return nil, err
 	}
 	return &Storage{
-		Sandboxes: &REST{store}, Scale: &ScaleREST{store}, Free: newFree(store, joined, storeSince),
+		Sandboxes: &REST{store}, Scale: &ScaleREST{store: store}, Free: newFree(store, joined, storeSince),
 		Status: &StatusREST{StatusREST: restutil.StatusREST{Store: statusStore}, joined: restutil.StatusREST{Store: joinedStatus}},
 	}, nil
 }

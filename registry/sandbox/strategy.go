@@ -5,17 +5,14 @@ package sandbox
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
-	"k8s.io/apiserver/pkg/registry/generic"
 	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
 	"k8s.io/apiserver/pkg/registry/rest"
 	"k8s.io/utils/clock"
@@ -117,18 +114,14 @@ func onlyByServer(name, why string) error {
 	return apierrors.NewForbidden(sandbox.Resource("sandboxes"), name, errors.New(why))
 }
 
-// getAttrs gives the labels and fields for selectors.
-func getAttrs(obj runtime.Object) (labels.Set, fields.Set, error) {
-	box, ok := obj.(*sandbox.Sandbox)
-	if !ok {
-		return nil, nil, fmt.Errorf("selecting Sandboxes: got a %T", obj)
+// selectable gives the fields for selectors, besides the name and the namespace.
+func selectable(box *sandbox.Sandbox) fields.Set {
+	return fields.Set{
+		"spec.agentRuntimeRef.name": runtimeName(box),
+		"spec.claimRef.name":        claimName(box),
+		"spec.egress.proxy":         ptr.Deref(box.Spec.Egress, sandbox.SandboxEgress{}).Proxy,
+		"status.phase":              string(box.Status.Phase),
 	}
-	set := generic.ObjectMetaFieldsSet(&box.ObjectMeta, true)
-	set["spec.agentRuntimeRef.name"] = runtimeName(box)
-	set["spec.claimRef.name"] = claimName(box)
-	set["spec.egress.proxy"] = ptr.Deref(box.Spec.Egress, sandbox.SandboxEgress{}).Proxy
-	set["status.phase"] = string(box.Status.Phase)
-	return box.Labels, set, nil
 }
 
 func runtimeName(box *sandbox.Sandbox) string {

@@ -1,18 +1,13 @@
 package sandbox
 
 import (
-	"context"
-
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/reuse"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
-
-type tableConvertor struct{}
 
 var columns = []metav1.TableColumnDefinition{
 	restutil.NameColumn,
@@ -29,13 +24,10 @@ var columns = []metav1.TableColumnDefinition{
 	{Name: "Reuses", Type: "integer", Priority: 1, Description: "How many earlier claims have used its pod."},
 }
 
-func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
-	return restutil.Table(obj, options, columns, func(item runtime.Object, age string) []any {
-		box := item.(*sandbox.Sandbox)
-		return []any{
-			box.Name, restutil.PrintOwner(runtimeName(box), box.Spec.AgentRef), box.Spec.Sandbox, restutil.PrintPhase(string(box.Status.Phase), box.DeletionTimestamp),
-			v1alpha1.ReadyCondition(box.Status.Conditions).Reason, claimName(box), age, restutil.PrintClassName(box.Spec.ClassRef), box.Status.PodName,
-			box.Status.NodeName, restutil.PrintAddresses(box.Status.Addresses), int64(reuse.Count(versioned(box))),
-		}
-	})
+func cells(box *sandbox.Sandbox, age string) []any {
+	return []any{
+		box.Name, restutil.PrintOwner(runtimeName(box), box.Spec.AgentRef), box.Spec.Sandbox, restutil.PrintPhase(string(box.Status.Phase), box.DeletionTimestamp),
+		v1alpha1.ReadyCondition(box.Status.Conditions).Reason, claimName(box), age, restutil.PrintClassName(box.Spec.ClassRef), box.Status.PodName,
+		box.Status.NodeName, restutil.PrintAddresses(box.Status.Addresses), int64(reuse.Count(versioned(box))),
+	}
 }

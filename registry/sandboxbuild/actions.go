@@ -32,8 +32,6 @@ func newActions(shared sandboxclaim.Shared, builds *Builds) actions {
 	return actions{claims: shared.Claims, classes: shared.Classes, builds: builds}
 }
 
-func (actions) Destroy() {} // the main resource destroys the store
-
 // authorizeBuilds returns a runtime for which the caller may act, if one of its classes has snapshots. Otherwise an
 // agent could fill the store with uploads although nobody has given it snapshots.
 func (a actions) authorizeBuilds(ctx context.Context, name string) (*omniav1alpha1.AgentRuntime, error) {

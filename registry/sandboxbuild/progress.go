@@ -28,6 +28,7 @@ const maxLogReads = 32
 
 // ProgressREST serves sandboxbuilds/{id}/progress.
 type ProgressREST struct {
+	restutil.Subresource[sandbox.BuildProgress]
 	actions
 	pods    sandboxclaim.PodFinder
 	keys    func() keys.Ring
@@ -35,12 +36,12 @@ type ProgressREST struct {
 }
 
 func NewProgressREST(shared sandboxclaim.Shared, store *Builds) *ProgressREST {
-	return &ProgressREST{newActions(shared, store), shared.Pods, shared.Keys, fairshare.New[string](maxLogReads)}
+	return &ProgressREST{
+		actions: newActions(shared, store), pods: shared.Pods, keys: shared.Keys, reading: fairshare.New[string](maxLogReads),
+	}
 }
 
 var _ rest.NamedCreater = &ProgressREST{}
-
-func (*ProgressREST) New() runtime.Object { return &sandbox.BuildProgress{} }
 
 func (r *ProgressREST) Create(ctx context.Context, id string, obj runtime.Object, admit rest.ValidateObjectFunc,
 	_ *metav1.CreateOptions) (runtime.Object, error) {

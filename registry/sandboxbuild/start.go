@@ -33,6 +33,7 @@ const maxParsing = 16
 
 // StartREST serves sandboxbuilds/{id}/start.
 type StartREST struct {
+	restutil.Subresource[sandbox.BuildStart]
 	actions
 	pace *budget.Pace
 	// parsing lets a namespace convert one Dockerfile at a time, because that can take tens of megabytes.
@@ -40,12 +41,12 @@ type StartREST struct {
 }
 
 func NewStartREST(shared sandboxclaim.Shared, store *Builds) *StartREST {
-	return &StartREST{newActions(shared, store), budget.NewPace(shared.Claims.Clock), keymutex.NewHashed(maxParsing)}
+	return &StartREST{
+		actions: newActions(shared, store), pace: budget.NewPace(shared.Claims.Clock), parsing: keymutex.NewHashed(maxParsing),
+	}
 }
 
 var _ rest.NamedCreater = &StartREST{}
-
-func (*StartREST) New() runtime.Object { return &sandbox.BuildStart{} }
 
 func (r *StartREST) Create(ctx context.Context, id string, obj runtime.Object, admit rest.ValidateObjectFunc,
 	options *metav1.CreateOptions) (runtime.Object, error) {

@@ -30,6 +30,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
 	sandboxclient "github.com/altairalabs/omnia-sandboxes/pkg/client"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxsnapshot"
 )
@@ -56,6 +57,7 @@ type Uploads struct {
 // UploadREST serves sandboxbuilds/-/proxy/RUNTIME/HASH, the files of COPY steps. The subresource has this name because
 // kube-apiserver ends a request for any other after a minute.
 type UploadREST struct {
+	restutil.Subresource[sandbox.SandboxProxyOptions]
 	actions
 	Uploads
 	grants    *sandboxclaim.Grants
@@ -63,12 +65,10 @@ type UploadREST struct {
 }
 
 func NewUploadREST(shared sandboxclaim.Shared, store *Builds, files *sandboxsnapshot.Snapshots, cfg Uploads) *UploadREST {
-	return &UploadREST{newActions(shared, store), cfg, shared.Grants, files}
+	return &UploadREST{actions: newActions(shared, store), Uploads: cfg, grants: shared.Grants, snapshots: files}
 }
 
 var _ rest.Connecter = &UploadREST{}
-
-func (*UploadREST) New() runtime.Object { return &sandbox.SandboxProxyOptions{} }
 
 func (r *UploadREST) NewConnectOptions() (runtime.Object, bool, string) { return r.New(), true, "path" }
 

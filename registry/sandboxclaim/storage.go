@@ -24,11 +24,6 @@ import (
 
 type REST struct{ *genericregistry.Store }
 
-var (
-	_ rest.StandardStorage    = &REST{}
-	_ rest.ShortNamesProvider = &REST{}
-)
-
 func (*REST) ShortNames() []string { return []string{"sbclaim"} }
 
 var kind = restutil.Kind{
@@ -52,9 +47,9 @@ type Config struct {
 func NewStore(cfg Config) (*Store, error) {
 	rules := strategy{DeclarativeValidation: rest.DeclarativeValidation{Scheme: cfg.Scheme}, clock: cfg.Clock}
 	sessionOf := func(obj runtime.Object) string { return obj.(*sandbox.SandboxClaim).Spec.SessionID }
-	store, err := kind.NewStore(rules, tableConvertor{}, generic.StoreOptions{
+	store, err := kind.NewStore(rules, restutil.Table(columns, cells), generic.StoreOptions{
 		RESTOptions: cfg.RESTOptions,
-		AttrFunc:    sharing.Attributes(getAttrs),
+		AttrFunc:    sharing.Attributes(restutil.Attributes(selectable)),
 		TriggerFunc: storage.IndexerFuncs{SessionField: sessionOf},
 		Indexers: &cache.Indexers{
 			storage.FieldIndex(SessionField): indexBy(func(c *sandbox.SandboxClaim) string { return c.Spec.SessionID }),

@@ -12,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
-	"k8s.io/apiserver/pkg/registry/generic"
 	"k8s.io/apiserver/pkg/registry/rest"
 	"k8s.io/apiserver/pkg/storage"
 	"k8s.io/client-go/tools/cache"
@@ -168,19 +167,15 @@ func keepProvenance(conditions, stored []metav1.Condition) []metav1.Condition {
 	return slices.DeleteFunc(conditions, isProvenance)
 }
 
-// getAttrs gives the labels and fields for selectors.
-func getAttrs(obj runtime.Object) (labels.Set, fields.Set, error) {
-	claim, ok := obj.(*sandbox.SandboxClaim)
-	if !ok {
-		return nil, nil, fmt.Errorf("selecting claims: got a %T", obj)
+// selectable gives the fields for selectors, besides the name and the namespace.
+func selectable(claim *sandbox.SandboxClaim) fields.Set {
+	return fields.Set{
+		"spec.agentRuntimeRef.name": callers.RuntimeOf(claim),
+		SessionField:                claim.Spec.SessionID,
+		"spec.handle":               claim.Spec.Handle,
+		"status.phase":              string(claim.Status.Phase),
+		UidField:                    string(claim.UID),
 	}
-	set := generic.ObjectMetaFieldsSet(&claim.ObjectMeta, true)
-	set["spec.agentRuntimeRef.name"] = callers.RuntimeOf(claim)
-	set[SessionField] = claim.Spec.SessionID
-	set["spec.handle"] = claim.Spec.Handle
-	set["status.phase"] = string(claim.Status.Phase)
-	set[UidField] = string(claim.UID)
-	return claim.Labels, set, nil
 }
 
 // The watch cache indexes these fields, so that a session's claims, or the claim of a preview or of an E2B sandbox's

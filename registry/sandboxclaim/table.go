@@ -2,13 +2,11 @@ package sandboxclaim
 
 import (
 	"cmp"
-	"context"
 	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta/table"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/duration"
 	"k8s.io/utils/ptr"
 
@@ -18,8 +16,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
-
-type tableConvertor struct{}
 
 var columns = []metav1.TableColumnDefinition{
 	restutil.NameColumn,
@@ -43,20 +39,17 @@ var columns = []metav1.TableColumnDefinition{
 	{Name: "Creator", Type: "string", Priority: 1, Description: "The user who created it."},
 }
 
-func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
-	return restutil.Table(obj, options, columns, func(item runtime.Object, age string) []any {
-		claim := item.(*sandbox.SandboxClaim)
-		reason := v1alpha1.ReadyCondition(claim.Status.Conditions).Reason
-		phase := restutil.PrintPhase(string(claim.Status.Phase), claim.DeletionTimestamp)
-		idle := table.ConvertToHumanReadableDateType(metav1.Time(ptr.Deref(claim.Status.LastUsedAt, metav1.MicroTime{})))
-		return []any{
-			claim.Name, callers.RuntimeOf(claim), claim.Spec.SessionID, claim.Spec.Handle, phase, reason,
-			warnings(claim), age,
-			restutil.PrintClassName(claim.Spec.ClassRef), restutil.PrintAddresses(claim.Status.Addresses), idle, release(claim), disruption(claim),
-			cmp.Or(explain.CurrentSettings(Versioned(claim)), "<none>"), int64(claim.Status.Reuses),
-			cmp.Or(claim.Status.CreatedBy, "<unknown>"),
-		}
-	})
+func cells(claim *sandbox.SandboxClaim, age string) []any {
+	reason := v1alpha1.ReadyCondition(claim.Status.Conditions).Reason
+	phase := restutil.PrintPhase(string(claim.Status.Phase), claim.DeletionTimestamp)
+	idle := table.ConvertToHumanReadableDateType(metav1.Time(ptr.Deref(claim.Status.LastUsedAt, metav1.MicroTime{})))
+	return []any{
+		claim.Name, callers.RuntimeOf(claim), claim.Spec.SessionID, claim.Spec.Handle, phase, reason,
+		warnings(claim), age,
+		restutil.PrintClassName(claim.Spec.ClassRef), restutil.PrintAddresses(claim.Status.Addresses), idle, release(claim), disruption(claim),
+		cmp.Or(explain.CurrentSettings(Versioned(claim)), "<none>"), int64(claim.Status.Reuses),
+		cmp.Or(claim.Status.CreatedBy, "<unknown>"),
+	}
 }
 
 func warnings(claim *sandbox.SandboxClaim) string {

@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
 func TestTable_TheLastColumns_HaveTheSettingsTheReusesAndTheCreator(t *testing.T) {
@@ -18,7 +19,7 @@ func TestTable_TheLastColumns_HaveTheSettingsTheReusesAndTheCreator(t *testing.T
 		claim := &sandbox.SandboxClaim{Spec: sandbox.SandboxClaimSpec{Settings: settings}}
 		claim.Status.Reuses = 2
 		claim.Status.CreatedBy = "ann"
-		table, err := tableConvertor{}.ConvertToTable(t.Context(), claim, nil)
+		table, err := restutil.Table(columns, cells).ConvertToTable(t.Context(), claim, nil)
 		require.NoError(t, err)
 		cells := table.Rows[0].Cells
 		require.Len(t, cells, len(table.ColumnDefinitions))

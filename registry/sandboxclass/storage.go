@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/endpoints/request"
@@ -12,9 +11,11 @@ import (
 	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
 	"k8s.io/apiserver/pkg/registry/rest"
 	corev1listers "k8s.io/client-go/listers/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
 type REST struct {
@@ -22,11 +23,6 @@ type REST struct {
 	kind   kind
 	reader *txn.Reader
 }
-
-var (
-	_ rest.StandardStorage    = &REST{}
-	_ rest.ShortNamesProvider = &REST{}
-)
 
 func (r *REST) ShortNames() []string { return []string{r.kind.shortName} }
 
@@ -40,7 +36,7 @@ func NewClusterREST(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, po
 
 func newREST(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, kind kind, podKeys []string) (*REST, error) {
 	rules := strategy{DeclarativeValidation: rest.DeclarativeValidation{Scheme: scheme}, kind: kind, podKeys: podKeys}
-	store, err := kind.NewStore(rules, tableConvertor{}, generic.StoreOptions{RESTOptions: getter})
+	store, err := kind.NewStore(rules, restutil.Table(columns, cells), generic.StoreOptions{RESTOptions: getter})
 	if err != nil {
 		return nil, err
 	}
@@ -85,14 +81,7 @@ func selects(selector *metav1.LabelSelector, namespaces corev1listers.NamespaceL
 	}
 	of, err := namespaces.Get(namespace)
 	if err != nil {
-		return false, ignoreNotFound(err)
+		return false, client.IgnoreNotFound(err)
 	}
 	return v1alpha1.SelectsNamespace(selector, of.Labels)
-}
-
-func ignoreNotFound(err error) error {
-	if apierrors.IsNotFound(err) {
-		return nil
-	}
-	return err
 }

@@ -1,7 +1,6 @@
 package sandboxclass
 
 import (
-	"context"
 	"fmt"
 	"strings"
 
@@ -14,8 +13,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
-type tableConvertor struct{}
-
 var columns = []metav1.TableColumnDefinition{
 	restutil.NameColumn,
 	{Name: "Image", Type: "string", Description: "The container image that a sandbox of the class runs."},
@@ -26,11 +23,9 @@ var columns = []metav1.TableColumnDefinition{
 	restutil.AgeColumn,
 }
 
-func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
-	return restutil.Table(obj, options, columns, func(item runtime.Object, age string) []any {
-		metadata, spec := parts(item)
-		return []any{metadata.Name, spec.Image, ports(spec), limits(spec), ptr.Deref(spec.RuntimeClassName, "<none>"), spec.Trusted, age}
-	})
+func cells(item runtime.Object, age string) []any {
+	metadata, spec := parts(item)
+	return []any{metadata.Name, spec.Image, ports(spec), limits(spec), ptr.Deref(spec.RuntimeClassName, "<none>"), spec.Trusted, age}
 }
 
 func ports(spec *sandbox.ClusterSandboxClassSpec) string {

@@ -63,7 +63,7 @@ func (*REST) ShortNames() []string { return []string{"sbkey"} }
 // NewREST builds the storage.
 func NewREST(config Config) (*REST, error) {
 	rules := strategy{ObjectTyper: config.Scheme}
-	store, err := kind.NewStore(rules, tableConvertor{}, generic.StoreOptions{RESTOptions: config.RESTOptions})
+	store, err := kind.NewStore(rules, restutil.Table(columns, cells), generic.StoreOptions{RESTOptions: config.RESTOptions})
 	if err != nil {
 		return nil, err
 	}
@@ -115,8 +115,6 @@ func (r *REST) checkLimit(ctx context.Context, name string) error {
 		"a namespace may have at most %d SandboxKeys: revoke those that are not needed", maxKeys))
 }
 
-type tableConvertor struct{}
-
 var columns = []metav1.TableColumnDefinition{
 	restutil.NameColumn,
 	{Name: "Runtime", Type: "string", Description: "The AgentRuntime whose sandboxes the key opens."},
@@ -126,12 +124,10 @@ var columns = []metav1.TableColumnDefinition{
 	{Name: "All-Users", Type: "boolean", Priority: 1, Description: "Whether it opens sandboxes that are signed in as any user."},
 }
 
-func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
-	return restutil.Table(obj, options, columns, func(item runtime.Object, age string) []any {
-		key, expires := item.(*sandbox.SandboxKey), "<never>"
-		if at := key.Spec.ExpiresAt; at != nil {
-			expires = at.UTC().Format(time.RFC3339)
-		}
-		return []any{key.Name, key.Spec.AgentRuntimeRef.Name, key.Status.CreatedBy, expires, age, key.Spec.AllUsers}
-	})
+func cells(item runtime.Object, age string) []any {
+	key, expires := item.(*sandbox.SandboxKey), "<never>"
+	if at := key.Spec.ExpiresAt; at != nil {
+		expires = at.UTC().Format(time.RFC3339)
+	}
+	return []any{key.Name, key.Spec.AgentRuntimeRef.Name, key.Status.CreatedBy, expires, age, key.Spec.AllUsers}
 }

@@ -4,11 +4,11 @@ import (
 	"context"
 	"crypto/subtle"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 	"k8s.io/apiserver/pkg/authentication/user"
 	"k8s.io/apiserver/pkg/endpoints/request"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/callertoken"
@@ -44,7 +44,7 @@ func (r *REST) verify(ctx context.Context, namespace, name string, matches func(
 	// etcd is read, because a cache that lags behind would keep a revoked key alive.
 	obj, err := r.Get(request.WithNamespace(ctx, namespace), name, &metav1.GetOptions{})
 	if err != nil {
-		return nil, ignoreNotFound(err)
+		return nil, client.IgnoreNotFound(err)
 	}
 	key := obj.(*sandbox.SandboxKey)
 	expired := key.Spec.ExpiresAt != nil && !r.config.Clock.Now().Before(key.Spec.ExpiresAt.Time)
@@ -53,7 +53,7 @@ func (r *REST) verify(ctx context.Context, namespace, name string, matches func(
 	}
 	owner, err := r.config.Runtimes.AgentRuntime(ctx, namespace, key.Spec.AgentRuntimeRef.Name)
 	if err != nil || owner.UID != key.Status.AgentRuntimeUID || owner.DeletionTimestamp != nil {
-		return nil, ignoreNotFound(err)
+		return nil, client.IgnoreNotFound(err)
 	}
 	account, err := r.config.Runtimes.ServiceAccount(ctx, owner)
 	if err != nil {
@@ -67,11 +67,4 @@ func (r *REST) verify(ctx context.Context, namespace, name string, matches func(
 		},
 		AllUsers: key.Spec.AllUsers,
 	}, nil
-}
-
-func ignoreNotFound(err error) error {
-	if apierrors.IsNotFound(err) {
-		return nil
-	}
-	return err
 }

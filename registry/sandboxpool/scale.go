@@ -18,10 +18,14 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
 
 // ScaleREST serves sandboxpools/{name}/scale, by which kubectl scale and autoscalers read and write spec.replicas.
-type ScaleREST struct{ store *genericregistry.Store }
+type ScaleREST struct {
+	restutil.Subresource[autoscalingv1.Scale]
+	store *genericregistry.Store
+}
 
 var (
 	_ rest.Patcher                  = &ScaleREST{}
@@ -32,10 +36,6 @@ var (
 func (*ScaleREST) GroupVersionKind(schema.GroupVersion) schema.GroupVersionKind {
 	return autoscalingv1.SchemeGroupVersion.WithKind("Scale")
 }
-
-func (*ScaleREST) New() runtime.Object { return &autoscalingv1.Scale{} }
-
-func (*ScaleREST) Destroy() {} // the main resource destroys the store
 
 func (r *ScaleREST) Get(ctx context.Context, name string, options *metav1.GetOptions) (runtime.Object, error) {
 	obj, err := r.store.Get(ctx, name, options)

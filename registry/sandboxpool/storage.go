@@ -32,11 +32,6 @@ type Storage struct {
 
 type REST struct{ *genericregistry.Store }
 
-var (
-	_ rest.StandardStorage    = &REST{}
-	_ rest.ShortNamesProvider = &REST{}
-)
-
 func (*REST) ShortNames() []string { return []string{"sbp"} }
 
 // ExistsFor says whether the namespace of ctx has a pool for a sandbox of an AgentRuntime, as far as this replica knows.
@@ -64,8 +59,8 @@ func (r *REST) beginCreate(ctx context.Context, obj runtime.Object, _ *metav1.Cr
 
 func NewStorage(scheme *runtime.Scheme, getter generic.RESTOptionsGetter) (*Storage, error) {
 	rules := strategy{DeclarativeValidation: rest.DeclarativeValidation{Scheme: scheme}}
-	store, err := kind.NewStore(rules, tableConvertor{},
-		generic.StoreOptions{RESTOptions: getter, AttrFunc: getAttrs})
+	store, err := kind.NewStore(rules, restutil.Table(columns, cells),
+		generic.StoreOptions{RESTOptions: getter, AttrFunc: restutil.Attributes(selectable)})
 	if err != nil {
 		return nil, err
 	}
@@ -73,5 +68,5 @@ func NewStorage(scheme *runtime.Scheme, getter generic.RESTOptionsGetter) (*Stor
 	store.BeginCreate = pools.beginCreate
 	keepSpec := func(next, old *sandbox.SandboxPool) { next.Spec = old.Spec }
 	statusStore := restutil.StatusStore(store, rules, keepSpec, validation.ValidateSandboxPoolStatusUpdate)
-	return &Storage{Pools: pools, Status: &restutil.StatusREST{Store: statusStore}, Scale: &ScaleREST{store}}, nil
+	return &Storage{Pools: pools, Status: &restutil.StatusREST{Store: statusStore}, Scale: &ScaleREST{store: store}}, nil
 }

@@ -3,14 +3,11 @@ package sandboxpool
 
 import (
 	"context"
-	"fmt"
 
 	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/fields"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
-	"k8s.io/apiserver/pkg/registry/generic"
 	"k8s.io/apiserver/pkg/registry/rest"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
@@ -51,14 +48,7 @@ func (strategy) ValidateUpdate(_ context.Context, obj, old runtime.Object) field
 
 func (strategy) AllowUnconditionalUpdate(context.Context) bool { return true }
 
-// getAttrs gives the labels and fields for selectors.
-func getAttrs(obj runtime.Object) (labels.Set, fields.Set, error) {
-	pool, ok := obj.(*sandbox.SandboxPool)
-	if !ok {
-		return nil, nil, fmt.Errorf("selecting SandboxPools: got a %T", obj)
-	}
-	set := generic.ObjectMetaFieldsSet(&pool.ObjectMeta, true)
-	set["spec.agentRuntimeRef.name"] = pool.Spec.AgentRuntimeRef.Name
-	set["spec.sandbox"] = pool.Spec.Sandbox
-	return pool.Labels, set, nil
+// selectable gives the fields for selectors, besides the name and the namespace.
+func selectable(pool *sandbox.SandboxPool) fields.Set {
+	return fields.Set{"spec.agentRuntimeRef.name": pool.Spec.AgentRuntimeRef.Name, "spec.sandbox": pool.Spec.Sandbox}
 }

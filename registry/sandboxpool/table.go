@@ -1,19 +1,15 @@
 package sandboxpool
 
 import (
-	"context"
 	"fmt"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 )
-
-type tableConvertor struct{}
 
 var columns = []metav1.TableColumnDefinition{
 	restutil.NameColumn,
@@ -26,16 +22,13 @@ var columns = []metav1.TableColumnDefinition{
 	{Name: "Message", Type: "string", Priority: 1, Description: "The Ready condition's message."},
 }
 
-func (tableConvertor) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
-	return restutil.Table(obj, options, columns, func(item runtime.Object, age string) []any {
-		pool := item.(*sandbox.SandboxPool)
-		replicas := fmt.Sprint(ptr.Deref(pool.Spec.Replicas, 0))
-		if pool.Spec.MaxReplicas != nil {
-			replicas = fmt.Sprintf("%s-%d", replicas, *pool.Spec.MaxReplicas)
-		}
-		ready := v1alpha1.ReadyCondition(pool.Status.Conditions)
-		return []any{
-			pool.Name, restutil.PrintOwner(pool.Spec.AgentRuntimeRef.Name, pool.Spec.AgentRef), pool.Spec.Sandbox, replicas, pool.Status.ReadyReplicas, ready.Reason, age, ready.Message,
-		}
-	})
+func cells(pool *sandbox.SandboxPool, age string) []any {
+	replicas := fmt.Sprint(ptr.Deref(pool.Spec.Replicas, 0))
+	if pool.Spec.MaxReplicas != nil {
+		replicas = fmt.Sprintf("%s-%d", replicas, *pool.Spec.MaxReplicas)
+	}
+	ready := v1alpha1.ReadyCondition(pool.Status.Conditions)
+	return []any{
+		pool.Name, restutil.PrintOwner(pool.Spec.AgentRuntimeRef.Name, pool.Spec.AgentRef), pool.Spec.Sandbox, replicas, pool.Status.ReadyReplicas, ready.Reason, age, ready.Message,
+	}
 }

@@ -28,13 +28,14 @@ type actions struct {
 	snapshots *Snapshots
 }
 
-func (actions) Destroy() {} // the main resource destroys the store
-
 // SearchREST serves sandboxsnapshots/-/search.
-type SearchREST struct{ actions }
+type SearchREST struct {
+	restutil.Subresource[sandbox.SnapshotSearch]
+	actions
+}
 
 func NewSearchREST(shared sandboxclaim.Shared, store *Snapshots) *SearchREST {
-	return &SearchREST{actions{shared.Claims, store}}
+	return &SearchREST{actions: actions{shared.Claims, store}}
 }
 
 // BuildRemover deletes a runtime's build with an ID, or its finished builds with a name. It reports whether there were
@@ -43,18 +44,16 @@ type BuildRemover func(ctx context.Context, runtime types.UID, nameOrID string, 
 
 // RemoveREST serves sandboxsnapshots/-/remove.
 type RemoveREST struct {
+	restutil.Subresource[sandbox.SnapshotRemove]
 	actions
 	removeBuilds BuildRemover
 }
 
 func NewRemoveREST(shared sandboxclaim.Shared, store *Snapshots, removeBuilds BuildRemover) *RemoveREST {
-	return &RemoveREST{actions{shared.Claims, store}, removeBuilds}
+	return &RemoveREST{actions: actions{shared.Claims, store}, removeBuilds: removeBuilds}
 }
 
 var _, _ rest.NamedCreater = &SearchREST{}, &RemoveREST{}
-
-func (*SearchREST) New() runtime.Object { return &sandbox.SnapshotSearch{} }
-func (*RemoveREST) New() runtime.Object { return &sandbox.SnapshotRemove{} }
 
 func (r *SearchREST) Create(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc,
 	_ *metav1.CreateOptions) (runtime.Object, error) {

@@ -20,22 +20,22 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 )
 
 // TakeREST serves sandboxclaims/{name}/snapshot.
 type TakeREST struct {
+	restutil.Subresource[sandbox.SnapshotTake]
 	actions
 	sandboxes sandboxclaim.SandboxReader
 }
 
 func NewTakeREST(shared sandboxclaim.Shared, store *Snapshots) *TakeREST {
-	return &TakeREST{actions{shared.Claims, store}, shared.Sandboxes}
+	return &TakeREST{actions: actions{shared.Claims, store}, sandboxes: shared.Sandboxes}
 }
 
 var _ rest.NamedCreater = &TakeREST{}
-
-func (*TakeREST) New() runtime.Object { return &sandbox.SnapshotTake{} }
 
 func (r *TakeREST) Create(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc,
 	options *metav1.CreateOptions) (runtime.Object, error) {

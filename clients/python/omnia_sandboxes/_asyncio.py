@@ -1,7 +1,5 @@
 """A sandbox and its lifetime, for asyncio. The blocking Sandbox is built on it."""
 
-from __future__ import annotations
-
 import asyncio
 import builtins
 import math

@@ -1,7 +1,5 @@
 """Builds a template from a Dockerfile. The server parses it, and the build goes on without this client."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import tempfile

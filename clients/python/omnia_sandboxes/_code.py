@@ -1,7 +1,5 @@
 """Code in contexts that keep their state."""
 
-from __future__ import annotations
-
 import base64
 import builtins
 import json

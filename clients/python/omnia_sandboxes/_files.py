@@ -1,7 +1,5 @@
 """Files of any size, folders, and their changes."""
 
-from __future__ import annotations
-
 import asyncio
 import builtins
 import math

@@ -1,7 +1,5 @@
 """What the API says about sandboxes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime

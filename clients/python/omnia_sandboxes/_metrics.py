@@ -1,7 +1,5 @@
 """A sandbox's use of CPU, memory and disk."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Proposes a sandbox's changes to its project, and waits for the decision."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Takes, lists and deletes snapshots."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import uuid

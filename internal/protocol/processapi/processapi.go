@@ -2,6 +2,8 @@
 // some fields of our own.
 package processapi
 
+import "encoding/json"
+
 // Config is what a process runs.
 type Config struct {
 	Cmd  string            `json:"cmd"`
@@ -103,3 +105,10 @@ type EndEvent struct {
 	// OutputMayBeMissing is true if a child of the process still had its output open.
 	OutputMayBeMissing bool `json:"outputMayBeMissing,omitempty"`
 }
+
+// Codec takes the place of Connect's own codec for JSON, which needs protobuf messages.
+type Codec struct{}
+
+func (Codec) Name() string                          { return "json" }
+func (Codec) Marshal(from any) ([]byte, error)      { return json.Marshal(from) }
+func (Codec) Unmarshal(data []byte, into any) error { return json.Unmarshal(data, into) }

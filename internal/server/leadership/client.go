@@ -8,29 +8,22 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/client-go/rest"
-	"k8s.io/component-base/metrics"
-	"k8s.io/component-base/metrics/legacyregistry"
+
+	"github.com/altairalabs/omnia-sandboxes/internal/server/metrics"
 )
 
 var (
-	writes = metrics.NewCounterVec(&metrics.CounterOpts{
-		Namespace: "sandbox_omnia", Name: "controller_writes_total",
-		Help: "Write requests of the controllers, by cluster (host, or own: this server's own group), verb, and resource with its subresource. " +
-			"The writes of acquire, touch and release are only in etcd_request_duration_seconds.",
-		StabilityLevel: metrics.ALPHA,
-	}, []string{"cluster", "verb", "resource"})
-	fencedWrites = metrics.NewCounterVec(&metrics.CounterOpts{
-		Namespace: "sandbox_omnia", Name: "controller_fenced_writes_total",
-		Help:           "Write requests of the controllers that were not sent because this server did not hold the Lease, by cluster (host, or own: this server's own group).",
-		StabilityLevel: metrics.ALPHA,
-	}, []string{"cluster"})
+	writes = metrics.Counter("controller_writes_total",
+		"Write requests of the controllers, by cluster (host, or own: this server's own group), verb, and resource with its subresource. "+
+			"The writes of acquire, touch and release are only in etcd_request_duration_seconds.", "cluster", "verb", "resource")
+	fencedWrites = metrics.Counter("controller_fenced_writes_total",
+		"Write requests of the controllers that were not sent because this server did not hold the Lease, by cluster (host, or own: this server's own group).", "cluster")
 
 	readingMethods = sets.New(http.MethodGet, http.MethodHead, http.MethodOptions)
 	infoResolver   = &request.RequestInfoFactory{APIPrefixes: sets.NewString("api", "apis"), GrouplessAPIPrefixes: sets.NewString("api")}
 )
 
 func init() {
-	legacyregistry.MustRegister(writes, fencedWrites)
 	// Each series exists from the start: otherwise rate() misses its first increase.
 	for _, cluster := range []string{"host", "own"} {
 		fencedWrites.WithLabelValues(cluster)

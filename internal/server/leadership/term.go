@@ -7,20 +7,16 @@ import (
 	"sync"
 	"time"
 
-	"k8s.io/component-base/metrics"
-	"k8s.io/component-base/metrics/legacyregistry"
 	"k8s.io/utils/clock"
+
+	"github.com/altairalabs/omnia-sandboxes/internal/server/metrics"
 )
 
-var termsEnded = metrics.NewCounterVec(&metrics.CounterOpts{
-	Namespace: "sandbox_omnia", Name: "controller_terms_ended_total",
-	Help: "How often the controllers ended in this process, by cause: stopped (with the server), lease_lost (another replica holds the Lease, or it was not renewed " +
-		"in time), host_unreachable (while another replica led), or error. They are started again, except after stopped.",
-	StabilityLevel: metrics.ALPHA,
-}, []string{"cause"})
+var termsEnded = metrics.Counter("controller_terms_ended_total",
+	"How often the controllers ended in this process, by cause: stopped (with the server), lease_lost (another replica holds the Lease, or it was not renewed "+
+		"in time), host_unreachable (while another replica led), or error. They are started again, except after stopped.", "cause")
 
 func init() {
-	legacyregistry.MustRegister(termsEnded)
 	// Each series exists from the start: otherwise rate() misses its first increase.
 	for _, cause := range []string{causeStopped, causeLeaseLost, causeHostUnreachable, causeError} {
 		termsEnded.WithLabelValues(cause)

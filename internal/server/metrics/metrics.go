@@ -2,9 +2,6 @@
 package metrics
 
 import (
-	"k8s.io/component-base/metrics"
-	"k8s.io/component-base/metrics/legacyregistry"
-
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/reuse"
@@ -14,57 +11,35 @@ import (
 var LatencyBuckets = []float64{0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 180, 600}
 
 var (
-	timeToBound = metrics.NewHistogram(&metrics.HistogramOpts{
-		Namespace: "sandbox_omnia", Name: "claim_time_to_bound_seconds",
-		Help:           "Time from a claim's creation until it was first Bound, including its time in the queue. Observed once per claim.",
-		Buckets:        LatencyBuckets,
-		StabilityLevel: metrics.ALPHA,
-	})
+	timeToBound = Histogram("claim_time_to_bound_seconds",
+		"Time from a claim's creation until it was first Bound, including its time in the queue. Observed once per claim.",
+		LatencyBuckets).WithLabelValues()
 	// Withdrawals counts claims that were deleted because no acquire waits for them any more. The controller deletes them after lease_expired, and
 	// the acquire itself after the other causes.
-	Withdrawals = metrics.NewCounterVec(&metrics.CounterOpts{
-		Namespace: "sandbox_omnia", Name: "withdrawals_total",
-		Help:           "Claims deleted before they had a sandbox, by cause: hung_up and lease_expired (no acquire waits for them), session_limit and instance_limit (their session is full).",
-		StabilityLevel: metrics.ALPHA,
-	}, []string{"cause"})
+	Withdrawals = Counter("withdrawals_total",
+		"Claims deleted before they had a sandbox, by cause: hung_up and lease_expired (no acquire waits for them), session_limit and instance_limit (their session is full).", "cause")
 	// Ended counts claims that have expired, by lifecycle.ExpiryCause.
-	Ended = metrics.NewCounterVec(&metrics.CounterOpts{
-		Namespace: "sandbox_omnia", Name: "claims_ended_total",
-		Help: "Claims that expired, by cause. With SandboxNeverReady and QueueWaitExceeded, the claim was marked Failed. " +
-			"With the other causes, it was deleted. SuspendedExpired and FailedExpired include claims of which a runtime " +
-			"had too many.",
-		StabilityLevel: metrics.ALPHA,
-	}, []string{"cause"})
+	Ended = Counter("claims_ended_total",
+		"Claims that expired, by cause. With SandboxNeverReady and QueueWaitExceeded, the claim was marked Failed. "+
+			"With the other causes, it was deleted. SuspendedExpired and FailedExpired include claims of which a runtime "+
+			"had too many.", "cause")
 	// Promotions counts promotions that have ended. One that could not even be created before the end of a claim counts as Failed.
-	Promotions = metrics.NewCounterVec(&metrics.CounterOpts{
-		Namespace: "sandbox_omnia", Name: "promotions_total",
-		Help:           "Promotions that have ended, by cause and phase, or PartlyPromoted in place of the phase. Previews are not counted.",
-		StabilityLevel: metrics.ALPHA,
-	}, []string{"cause", "phase"})
+	Promotions = Counter("promotions_total",
+		"Promotions that have ended, by cause and phase, or PartlyPromoted in place of the phase. Previews are not counted.", "cause", "phase")
 	// Snapshots counts snapshots that have become Ready or Failed.
-	Snapshots = metrics.NewCounterVec(&metrics.CounterOpts{
-		Namespace: "sandbox_omnia", Name: "snapshots_total",
-		Help:           "Snapshots that have finished, by reason: Stored, or why they failed.",
-		StabilityLevel: metrics.ALPHA,
-	}, []string{"reason"})
+	Snapshots = Counter("snapshots_total",
+		"Snapshots that have finished, by reason: Stored, or why they failed.", "reason")
 
 	// CleanedPods counts the times that a pod has become ready for another claim.
-	CleanedPods = metrics.NewCounter(&metrics.CounterOpts{
-		Namespace: "sandbox_omnia", Name: "pod_reuses_total",
-		Help:           "Times that a pod was cleaned for another claim.",
-		StabilityLevel: metrics.ALPHA,
-	})
+	CleanedPods = Counter("pod_reuses_total",
+		"Times that a pod was cleaned for another claim.").WithLabelValues()
 
 	// DiscardedPods counts the reusable pods that the server has deleted, by reuse.Reason.
-	DiscardedPods = metrics.NewCounterVec(&metrics.CounterOpts{
-		Namespace: "sandbox_omnia", Name: "pods_discarded_total",
-		Help:           "Pods of classes with reuse that were deleted instead of serving another claim, by reason.",
-		StabilityLevel: metrics.ALPHA,
-	}, []string{"reason"})
+	DiscardedPods = Counter("pods_discarded_total",
+		"Pods of classes with reuse that were deleted instead of serving another claim, by reason.", "reason")
 )
 
 func init() {
-	legacyregistry.MustRegister(timeToBound, Withdrawals, Ended, Promotions, Snapshots, CleanedPods, DiscardedPods)
 	// Each series exists from the start: otherwise rate() misses its first increase.
 	for _, reason := range reuse.Reasons {
 		DiscardedPods.WithLabelValues(string(reason))

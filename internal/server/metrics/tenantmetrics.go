@@ -6,21 +6,18 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"k8s.io/component-base/metrics"
-	"k8s.io/component-base/metrics/legacyregistry"
 )
 
 // This file has the metrics for each namespace, and bounds the number of namespaces in the labels of all such metrics.
 
 const (
-	// TenantPrefix begins the name of each metric.
-	TenantPrefix = "sandbox_omnia_namespace_"
 	// TenantLabel is not "namespace", which Prometheus sets to that of the server's pod.
 	TenantLabel = "sandbox_namespace"
 
-	// MaxNamespaces is how many namespaces have their own series. The others share those of Others.
+	// MaxNamespaces is how many namespaces have their own series. The others share those of OtherTenants.
 	MaxNamespaces = 1000
 	OtherTenants  = "(other)"
-	// retention is for how long a namespace keeps its series after the last call of For.
+	// retention is for how long a namespace keeps its series after the last call of ForTenant.
 	retention = time.Hour
 )
 
@@ -32,24 +29,14 @@ var (
 	CPUSeconds     = counter("reserved_cpu_seconds_total", "Those seconds, multiplied by each pod's CPU request.")
 	MemorySeconds  = counter("reserved_memory_byte_seconds_total", "Those seconds, multiplied by each pod's memory request.")
 
-	Waiters = metrics.NewGaugeVec(&metrics.GaugeOpts{
-		Name: TenantPrefix + "waiting_acquires", Help: "Acquires that wait in this replica.", StabilityLevel: metrics.ALPHA,
-	}, []string{TenantLabel})
+	Waiters = Gauge("namespace_waiting_acquires", "Acquires that wait in this replica.", TenantLabel)
 
 	counters = []*metrics.CounterVec{Refusals, QueueTimeouts, SandboxSeconds, CPUSeconds, MemorySeconds}
 	known    = labels{lastSeen: map[string]time.Time{}, forget: deleteSeries}
 )
 
 func counter(name, help string, labels ...string) *metrics.CounterVec {
-	options := &metrics.CounterOpts{Name: TenantPrefix + name, Help: help, StabilityLevel: metrics.ALPHA}
-	return metrics.NewCounterVec(options, append([]string{TenantLabel}, labels...))
-}
-
-func init() {
-	legacyregistry.MustRegister(Waiters)
-	for _, c := range counters {
-		legacyregistry.MustRegister(c)
-	}
+	return Counter("namespace_"+name, help, append([]string{TenantLabel}, labels...)...)
 }
 
 func deleteSeries(namespace string) {
@@ -59,7 +46,7 @@ func deleteSeries(namespace string) {
 	}
 }
 
-// ForTenant returns the value of Label for a namespace.
+// ForTenant returns the value of TenantLabel for a namespace.
 func ForTenant(namespace string) string { return known.of(namespace, time.Now()) }
 
 // labels knows the namespaces that have their own series.

@@ -10,12 +10,12 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/apiserver/pkg/registry/generic"
 	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
 	"k8s.io/apiserver/pkg/registry/rest"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
@@ -60,10 +60,7 @@ func ByServer(ctx context.Context, r *REST) context.Context {
 func (r *REST) Remove(ctx context.Context, record metav1.Object, dryRun []string) error {
 	options := &metav1.DeleteOptions{Preconditions: metav1.NewUIDPreconditions(string(record.GetUID())), DryRun: dryRun}
 	_, _, err := r.Delete(ByServer(ctx, r), record.GetName(), rest.ValidateAllObjectFunc, options)
-	if apierrors.IsNotFound(err) {
-		return nil
-	}
-	return err
+	return client.IgnoreNotFound(err)
 }
 
 // Replace stores the internal form of a record, and gives the record its new resourceVersion.
@@ -79,7 +76,8 @@ func Replace(ctx context.Context, r *REST, record metav1.Object, internal runtim
 // NewREST builds the storage of a kind.
 func NewREST[T runtime.Object](scheme *runtime.Scheme, getter generic.RESTOptionsGetter, of Kind[T]) (*REST, error) {
 	rules := strategy[T]{ObjectTyper: scheme, Kind: of}
-	store, err := of.NewStore(rules, rules, generic.StoreOptions{RESTOptions: getter, AttrFunc: rules.attributes})
+	store, err := of.NewStore(rules, restutil.Table(of.Columns, of.Cells),
+		generic.StoreOptions{RESTOptions: getter, AttrFunc: restutil.Attributes(of.Selectable)})
 	if err != nil {
 		return nil, err
 	}
@@ -126,18 +124,4 @@ func (s strategy[T]) allowIf(allowed bool, obj runtime.Object) (genericregistry.
 			fmt.Errorf("only the server can write %s: %s", s.Plural, s.Instead))
 	}
 	return func(context.Context, bool) {}, nil
-}
-
-// attributes gives the labels and fields for selectors.
-func (s strategy[T]) attributes(obj runtime.Object) (labels.Set, fields.Set, error) {
-	object, ok := obj.(T)
-	if !ok {
-		return nil, nil, fmt.Errorf("selecting %s: got a %T", s.Plural, obj)
-	}
-	return s.meta(obj).Labels, generic.AddObjectMetaFieldsSet(s.Selectable(object), s.meta(obj), true), nil
-}
-
-func (s strategy[T]) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
-	return restutil.Table(obj, options, s.Columns,
-		func(item runtime.Object, age string) []any { return s.Cells(item.(T), age) })
 }

@@ -2,6 +2,7 @@ package restutil
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	metatable "k8s.io/apimachinery/pkg/api/meta/table"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apiserver/pkg/registry/rest"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 )
@@ -20,9 +22,20 @@ var (
 	AgeColumn  = metav1.TableColumnDefinition{Name: "Age", Type: "date", Description: metav1.ObjectMeta{}.SwaggerDoc()["creationTimestamp"]}
 )
 
-// Table prints an object or a list. cells gives the cells of one object, which has this age.
-func Table(obj, options runtime.Object, columns []metav1.TableColumnDefinition, cells func(item runtime.Object, age string) []any) (*metav1.Table, error) {
-	rows, err := metatable.MetaToTableRow(obj, func(item runtime.Object, _ metav1.Object, _, age string) ([]any, error) { return cells(item, age), nil })
+// Table returns what prints a kind's objects and lists. cells returns the cells of one object, which has this age.
+func Table[T runtime.Object](columns []metav1.TableColumnDefinition, cells func(T, string) []any) rest.TableConvertor {
+	return printer[T]{columns, cells}
+}
+
+type printer[T runtime.Object] struct {
+	columns []metav1.TableColumnDefinition
+	cells   func(object T, age string) []any
+}
+
+func (p printer[T]) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
+	rows, err := metatable.MetaToTableRow(obj, func(item runtime.Object, _ metav1.Object, _, age string) ([]any, error) {
+		return p.cells(item.(T), age), nil
+	})
 	if err != nil {
 		return nil, fmt.Errorf("printing a %T: %w", obj, err)
 	}
@@ -33,7 +46,7 @@ func Table(obj, options runtime.Object, columns []metav1.TableColumnDefinition, 
 		table.ResourceVersion = item.GetResourceVersion()
 	}
 	if opt, ok := options.(*metav1.TableOptions); !ok || !opt.NoHeaders {
-		table.ColumnDefinitions = columns
+		table.ColumnDefinitions = p.columns
 	}
 	return table, nil
 }

@@ -3,32 +3,25 @@ package agentsessions
 import (
 	"context"
 
-	"k8s.io/component-base/metrics"
-	"k8s.io/component-base/metrics/legacyregistry"
-
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
-	shared "github.com/altairalabs/omnia-sandboxes/internal/server/metrics"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/metrics"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
 
 var (
-	readySeconds = metrics.NewHistogramVec(&metrics.HistogramOpts{
-		Namespace: "sandbox_omnia", Name: "session_ready_seconds", Buckets: shared.LatencyBuckets, StabilityLevel: metrics.ALPHA,
-		Help: "Time from an AgentSession's admission until its agent ran. Observed once per session.",
-	}, []string{"tier", "mode"})
-	endedTotal = metrics.NewCounterVec(&metrics.CounterOpts{
-		Namespace: "sandbox_omnia", Name: "sessions_ended_total", StabilityLevel: metrics.ALPHA, Help: "AgentSessions that have ended, by result.",
-	}, []string{"result"})
-	usageReports = metrics.NewCounterVec(&metrics.CounterOpts{
-		Namespace: "sandbox_omnia", Name: "usage_reports_total", StabilityLevel: metrics.ALPHA, Help: "Usage reports of AgentSessions, by result: Recorded or Lost.",
-	}, []string{"result"})
-	sessionsDesc = metrics.NewDesc("sandbox_omnia_sessions", "AgentSessions by phase.", []string{"phase"}, nil, metrics.ALPHA, "")
+	readySeconds = metrics.Histogram("session_ready_seconds",
+		"Time from an AgentSession's admission until its agent ran. Observed once per session.",
+		metrics.LatencyBuckets, "tier", "mode")
+	endedTotal = metrics.Counter("sessions_ended_total",
+		"AgentSessions that have ended, by result.", "result")
+	usageReports = metrics.Counter("usage_reports_total",
+		"Usage reports of AgentSessions, by result: Recorded or Lost.", "result")
+	sessionsDesc = metrics.Desc("sessions", "AgentSessions by phase.", "phase")
 
 	gauges = setup.NewGauges(sessionsDesc)
 )
 
 func init() {
-	legacyregistry.MustRegister(readySeconds, endedTotal, usageReports)
 	// Each series exists from the start: otherwise rate() misses its first increase.
 	for _, result := range []v1alpha1.SessionResult{v1alpha1.ResultSucceeded, v1alpha1.ResultFailed, v1alpha1.ResultExpired, v1alpha1.ResultRevoked, v1alpha1.ResultCancelled} {
 		endedTotal.WithLabelValues(string(result))

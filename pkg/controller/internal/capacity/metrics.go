@@ -6,12 +6,12 @@ import (
 	"sync"
 
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/component-base/metrics"
 	"k8s.io/klog/v2"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/metrics"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
 
@@ -46,11 +46,10 @@ func (t *targets) of(pools []v1alpha1.SandboxPool) map[types.UID]int {
 
 // No gauge has a label with a pool's name, because whoever may create pools could make any number of series.
 var (
-	poolsDesc = metrics.NewDesc("sandbox_omnia_pools", "SandboxPools by the reason of their Ready condition.", []string{"reason"}, nil, metrics.ALPHA, "")
-	emptyDesc = metrics.NewDesc("sandbox_omnia_pools_empty", "SandboxPools of which no Sandbox stands free and Ready, although some should.",
-		nil, nil, metrics.ALPHA, "")
-	freeDesc   = metrics.NewDesc("sandbox_omnia_free_sandboxes", "Sandboxes that stand free and Ready.", nil, nil, metrics.ALPHA, "")
-	targetDesc = metrics.NewDesc("sandbox_omnia_free_sandboxes_target", "How many Sandboxes should stand free.", nil, nil, metrics.ALPHA, "")
+	poolsDesc  = metrics.Desc("pools", "SandboxPools by the reason of their Ready condition.", "reason")
+	emptyDesc  = metrics.Desc("pools_empty", "SandboxPools of which no Sandbox stands free and Ready, although some should.")
+	freeDesc   = metrics.Desc("free_sandboxes", "Sandboxes that stand free and Ready.")
+	targetDesc = metrics.Desc("free_sandboxes_target", "How many Sandboxes should stand free.")
 
 	gauges = setup.NewGauges(poolsDesc, emptyDesc, freeDesc, targetDesc)
 )

@@ -5,35 +5,20 @@ import (
 	"time"
 
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
-	"k8s.io/component-base/metrics"
-	"k8s.io/component-base/metrics/legacyregistry"
 	"k8s.io/klog/v2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
-	shared "github.com/altairalabs/omnia-sandboxes/internal/server/metrics"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/metrics"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
 
-const (
-	metricsNamespace = "sandbox_omnia"
-	// leaseExpired is this package's cause of a withdrawal.
-	leaseExpired = "lease_expired"
-)
+// leaseExpired is this package's cause of a withdrawal.
+const leaseExpired = "lease_expired"
 
-var (
-	reconciles = metrics.NewHistogramVec(&metrics.HistogramOpts{
-		Namespace: metricsNamespace, Name: "reconcile_duration_seconds",
-		Help:           "How long one reconcile of a claim took, by result: success or error.",
-		Buckets:        shared.LatencyBuckets,
-		StabilityLevel: metrics.ALPHA,
-	}, []string{"result"})
-)
-
-func init() {
-	legacyregistry.MustRegister(reconciles)
-}
+var reconciles = metrics.Histogram("reconcile_duration_seconds",
+	"How long one reconcile of a claim took, by result: success or error.", metrics.LatencyBuckets, "result")
 
 func observeReconcile(took time.Duration, err error) {
 	result := "success"
@@ -47,26 +32,21 @@ func observeReconcile(took time.Duration, err error) {
 func observeExpiry(namespace string, before, after *v1alpha1.SandboxClaimStatus, expiry lifecycle.Expiry) {
 	if expiry.Failed != nil && before.Phase != v1alpha1.PhaseFailed && after.Phase == v1alpha1.PhaseFailed &&
 		v1alpha1.ReadyCondition(after.Conditions).Reason == string(expiry.Cause) {
-		shared.Ended.WithLabelValues(string(expiry.Cause)).Inc()
+		metrics.Ended.WithLabelValues(string(expiry.Cause)).Inc()
 		if expiry.Cause == lifecycle.ExpiredQueued {
-			shared.QueueTimeouts.WithLabelValues(shared.ForTenant(namespace)).Inc()
+			metrics.QueueTimeouts.WithLabelValues(metrics.ForTenant(namespace)).Inc()
 		}
 	}
 }
 
 var (
-	claimsDesc = metrics.NewDesc(metricsNamespace+"_claims", "Claims by phase and by the reason of their Ready condition.",
-		[]string{"phase", "reason"}, nil, metrics.ALPHA, "")
-	weakenedDesc = metrics.NewDesc(metricsNamespace+"_claims_weakened", "Claims whose sandbox another NetworkPolicy allows more than its class does.",
-		nil, nil, metrics.ALPHA, "")
-	unresolvedDesc = metrics.NewDesc(metricsNamespace+"_claims_egress_unresolved", "Claims whose class allows egress that cannot be resolved, so that their sandboxes lack it.",
-		nil, nil, metrics.ALPHA, "")
-	overdueDesc = metrics.NewDesc(metricsNamespace+"_claims_suspension_overdue",
-		"Claims whose due suspension has failed, and which lose their files unless a retry succeeds.",
-		nil, nil, metrics.ALPHA, "")
-	queueDepthDesc = metrics.NewDesc(metricsNamespace+"_queue_depth", "Claims that are Queued.", nil, nil, metrics.ALPHA, "")
-	queueAgeDesc   = metrics.NewDesc(metricsNamespace+"_queue_oldest_age_seconds", "How long ago the oldest Queued claim was created; 0 if there is none.",
-		nil, nil, metrics.ALPHA, "")
+	claimsDesc     = metrics.Desc("claims", "Claims by phase and by the reason of their Ready condition.", "phase", "reason")
+	weakenedDesc   = metrics.Desc("claims_weakened", "Claims whose sandbox another NetworkPolicy allows more than its class does.")
+	unresolvedDesc = metrics.Desc("claims_egress_unresolved", "Claims whose class allows egress that cannot be resolved, so that their sandboxes lack it.")
+	overdueDesc    = metrics.Desc("claims_suspension_overdue",
+		"Claims whose due suspension has failed, and which lose their files unless a retry succeeds.")
+	queueDepthDesc = metrics.Desc("queue_depth", "Claims that are Queued.")
+	queueAgeDesc   = metrics.Desc("queue_oldest_age_seconds", "How long ago the oldest Queued claim was created; 0 if there is none.")
 
 	gauges = setup.NewGauges(claimsDesc, weakenedDesc, unresolvedDesc, overdueDesc, queueDepthDesc, queueAgeDesc)
 )

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/wait"
-	"k8s.io/component-base/metrics"
 	"k8s.io/klog/v2"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -20,6 +19,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/canary"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/podroutes"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/metrics"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
 
@@ -31,8 +31,8 @@ const (
 )
 
 var (
-	finding = metrics.NewDesc("sandbox_omnia_network_policy_enforcement",
-		"1 for when the cluster was found to enforce the NetworkPolicy of a new pod: Immediate, Late, NotEnforced, Bypassed or Unknown.", []string{"finding"}, nil, metrics.ALPHA, "")
+	finding = metrics.Desc("network_policy_enforcement",
+		"1 for when the cluster was found to enforce the NetworkPolicy of a new pod: Immediate, Late, NotEnforced, Bypassed or Unknown.", "finding")
 	gauges = setup.NewGauges(finding)
 )
 

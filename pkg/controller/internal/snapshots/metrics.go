@@ -17,9 +17,9 @@ var (
 	fullestDesc = metrics.NewDesc("sandbox_omnia_snapshot_namespace_max_usage_ratio",
 		"The share of --snapshot-namespace-size that the snapshots of the fullest namespace take.",
 		nil, nil, metrics.ALPHA, "")
-	usageDesc = metrics.NewDesc(servermetrics.TenantPrefix+"snapshot_usage_ratio",
+	usageDesc = servermetrics.Desc("namespace_snapshot_usage_ratio",
 		"The share of --snapshot-namespace-size that the namespace's snapshots take.",
-		[]string{servermetrics.TenantLabel}, nil, metrics.ALPHA, "")
+		servermetrics.TenantLabel)
 
 	gauges = setup.NewGauges(fullestDesc, usageDesc)
 )

@@ -37,7 +37,7 @@ var (
 
 func describe(name, help string, labels ...string) *metrics.Desc {
 	labels = append([]string{servermetrics.TenantLabel}, labels...)
-	return metrics.NewDesc(servermetrics.TenantPrefix+name, help, labels, nil, metrics.ALPHA, "")
+	return servermetrics.Desc("namespace_"+name, help, labels...)
 }
 
 type meter struct{ setup.Clusters }

@@ -4,11 +4,10 @@ import (
 	"strconv"
 	"time"
 
-	"k8s.io/component-base/metrics"
-	"k8s.io/component-base/metrics/legacyregistry"
 	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/metrics"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
 
@@ -23,24 +22,19 @@ const (
 const lateAfter = 5 * time.Minute
 
 var (
-	pods = metrics.NewCounterVec(&metrics.CounterOpts{
-		Namespace: "sandbox_omnia", Name: "workspace_pods_total",
-		Help:           "Workspace pods by command (check, remove, promote) and result: answered, killed (it ended without an answer), refused (it could not be created).",
-		StabilityLevel: metrics.ALPHA,
-	}, []string{"command", "result"})
+	pods = metrics.Counter("workspace_pods_total",
+		"Workspace pods by command (check, remove, promote) and result: answered, killed (it ended without an answer), refused (it could not be created).", "command", "result")
 
-	unownedDesc = metrics.NewDesc("sandbox_omnia_workspace_unowned_directories",
-		"Directories of sandboxes, sessions and promotions that no object owns, as each namespace's last removal found them. They are never removed.", nil, nil, metrics.ALPHA, "")
-	overdueDesc = metrics.NewDesc("sandbox_omnia_workspace_overdue",
-		"What has waited for more than five minutes, by command: remove (directories) and promote (ProjectVersions).", []string{"command"}, nil, metrics.ALPHA, "")
-	proposalsDesc = metrics.NewDesc("sandbox_omnia_proposals_pending",
-		"Proposals that wait for a decision, by namespace, by project, and by whether they are about to expire.",
-		[]string{"project_namespace", "project", "expiring"}, nil, metrics.ALPHA, "")
+	unownedDesc = metrics.Desc("workspace_unowned_directories",
+		"Directories of sandboxes, sessions and promotions that no object owns, as each namespace's last removal found them. They are never removed.")
+	overdueDesc = metrics.Desc("workspace_overdue",
+		"What has waited for more than five minutes, by command: remove (directories) and promote (ProjectVersions).", "command")
+	proposalsDesc = metrics.Desc("proposals_pending",
+		"Proposals that wait for a decision, by namespace, by project, and by whether they are about to expire.", "project_namespace", "project", "expiring")
 	gauges = setup.NewGauges(unownedDesc, overdueDesc, proposalsDesc)
 )
 
 func init() {
-	legacyregistry.MustRegister(pods)
 	// Each series exists from the start: otherwise rate() misses its first increase.
 	for _, command := range []string{task.CommandCheck, task.CommandRemove, task.CommandPromote} {
 		for _, result := range []string{resultAnswered, resultKilled, resultRefused} {

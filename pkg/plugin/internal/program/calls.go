@@ -2,7 +2,6 @@ package program
 
 import (
 	"context"
-	"encoding/json"
 	"net/http"
 
 	"connectrpc.com/connect"
@@ -20,7 +19,7 @@ type events = connect.ServerStreamForClient[processapi.Response]
 
 func (p *Program) client(procedure string) *connect.Client[any, processapi.Response] {
 	return connect.NewClient[any, processapi.Response](&http.Client{Transport: p.ToolServer},
-		"http://sandbox/process.Process/"+procedure, connect.WithCodec(jsonCodec{}), connect.WithReadMaxBytes(maxMessage))
+		"http://sandbox/process.Process/"+procedure, connect.WithCodec(processapi.Codec{}), connect.WithReadMaxBytes(maxMessage))
 }
 
 // call calls a unary procedure for the program.
@@ -46,10 +45,3 @@ func (p *Program) open(ctx context.Context, procedure string, request any) (*eve
 func ptyOf(columns, rows int) *processapi.Terminal {
 	return &processapi.Terminal{Size: processapi.Size{Cols: uint16(columns), Rows: uint16(rows)}}
 }
-
-// jsonCodec takes the place of Connect's own, which needs protobuf messages.
-type jsonCodec struct{}
-
-func (jsonCodec) Name() string                          { return "json" }
-func (jsonCodec) Marshal(from any) ([]byte, error)      { return json.Marshal(from) }
-func (jsonCodec) Unmarshal(data []byte, into any) error { return json.Unmarshal(data, into) }

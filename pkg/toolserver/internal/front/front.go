@@ -8,7 +8,6 @@ package front
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -17,6 +16,7 @@ import (
 
 	"connectrpc.com/connect"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/processapi"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/interpreter"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/memory"
 	"github.com/altairalabs/omnia-sandboxes/pkg/toolserver/internal/metrics"
@@ -208,17 +208,8 @@ func (f *Front) whileServing(ctx context.Context) (context.Context, context.Canc
 	}
 }
 
-// jsonCodec takes the place of Connect's own, which needs protobuf messages.
-type jsonCodec struct{}
-
-func (jsonCodec) Name() string                        { return "json" }
-func (jsonCodec) Marshal(message any) ([]byte, error) { return json.Marshal(message) }
-func (jsonCodec) Unmarshal(data []byte, message any) error {
-	return json.Unmarshal(data, message)
-}
-
 var rpcOptions = []connect.HandlerOption{
-	connect.WithCodec(jsonCodec{}), connect.WithReadMaxBytes(maxMessage),
+	connect.WithCodec(processapi.Codec{}), connect.WithReadMaxBytes(maxMessage),
 	connect.WithCompressMinBytes(1 << 30), // never: a compressor takes a megabyte of the commands' memory
 }
 

@@ -43,6 +43,7 @@ import (
 // REST serves sandboxclaims/{name}/acquire: it gets the claim of a runtime, session and handle, or creates it, and
 // waits until it is Bound.
 type REST struct {
+	restutil.Subresource[sandbox.SandboxAcquire]
 	claims       *sandboxclaim.Store
 	callers      *callers.Checker
 	classes      sandboxclaim.ClassFinder
@@ -88,10 +89,6 @@ func NewREST(shared sandboxclaim.Shared, cfg Config) *REST {
 }
 
 var _ rest.NamedCreater = &REST{}
-
-func (*REST) New() runtime.Object { return &sandbox.SandboxAcquire{} }
-
-func (*REST) Destroy() {} // the main resource destroys the store
 
 // Create handles an acquire. name is a claim's name, or - for the claim that the body describes.
 func (r *REST) Create(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc,

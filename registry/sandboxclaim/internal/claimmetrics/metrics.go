@@ -1,43 +1,27 @@
 // Package claimmetrics has the metrics that the subresources of claims share.
 package claimmetrics
 
-import (
-	"k8s.io/component-base/metrics"
-	"k8s.io/component-base/metrics/legacyregistry"
-)
+import "github.com/altairalabs/omnia-sandboxes/internal/server/metrics"
 
 var (
-	AcquireDuration = metrics.NewHistogramVec(&metrics.HistogramOpts{
-		Namespace: "sandbox_omnia", Name: "acquire_duration_seconds",
-		Help: "How long one call of acquire took, its wait included, by outcome: bound, unbound (the caller is told to ask again), " +
+	AcquireDuration = metrics.Histogram("acquire_duration_seconds",
+		"How long one call of acquire took, its wait included, by outcome: bound, unbound (the caller is told to ask again), "+
 			"hung_up, the reason of a refusal, or error.",
-		Buckets:        []float64{0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 35, 60},
-		StabilityLevel: metrics.ALPHA,
-	}, []string{"outcome"})
+		[]float64{0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 35, 60}, "outcome")
 
-	FreeSearches = metrics.NewCounterVec(&metrics.CounterOpts{
-		Namespace: "sandbox_omnia", Name: "free_sandbox_searches_total",
-		Help: "New claims that acquire created, by whether they got a free Sandbox at once: hit, or why not: no_pool (no SandboxPool is for the sandbox and its mount), " +
-			"empty (none stood free), outdated (those that stood free are of an earlier class), taken (other claims got them first).",
-		StabilityLevel: metrics.ALPHA,
-	}, []string{"result"})
+	FreeSearches = metrics.Counter("free_sandbox_searches_total",
+		"New claims that acquire created, by whether they got a free Sandbox at once: hit, or why not: no_pool (no SandboxPool is for the sandbox and its mount), "+
+			"empty (none stood free), outdated (those that stood free are of an earlier class), taken (other claims got them first).", "result")
 
-	Releases = metrics.NewCounterVec(&metrics.CounterOpts{
-		Namespace: "sandbox_omnia", Name: "releases_total",
-		Help: "Claims whose conversation ended, by what happened to them: scheduled, at_once (deleted, because they never had a sandbox), " +
-			"cancelled (used again within the grace period).",
-		StabilityLevel: metrics.ALPHA,
-	}, []string{"cause"})
+	Releases = metrics.Counter("releases_total",
+		"Claims whose conversation ended, by what happened to them: scheduled, at_once (deleted, because they never had a sandbox), "+
+			"cancelled (used again within the grace period).", "cause")
 
-	WaitingAcquires = metrics.NewGauge(&metrics.GaugeOpts{
-		Namespace: "sandbox_omnia", Name: "waiting_acquires",
-		Help:           "Calls of acquire that wait in this replica.",
-		StabilityLevel: metrics.ALPHA,
-	})
+	WaitingAcquires = metrics.Gauge("waiting_acquires",
+		"Calls of acquire that wait in this replica.").WithLabelValues()
 )
 
 func init() {
-	legacyregistry.MustRegister(AcquireDuration, FreeSearches, Releases, WaitingAcquires)
 	// Each series exists from the start, because Prometheus does not see an increase from no series to 1.
 	for _, cause := range []string{CauseScheduled, CauseAtOnce, CauseCancelled} {
 		Releases.WithLabelValues(cause)

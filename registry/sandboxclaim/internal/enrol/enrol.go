@@ -31,11 +31,13 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/server/delegation"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 )
 
 // REST serves sandboxclaims/{name}/enrol: it starts a browser in which the caller signs in to a Connection, and waits until that can be seen.
 type REST struct {
+	restutil.Subresource[sandbox.SandboxEnrol]
 	claims       *sandboxclaim.Store
 	classes      sandboxclaim.ClassFinder
 	connections  sandboxclaim.ConnectionFinder
@@ -52,10 +54,6 @@ func NewREST(shared sandboxclaim.Shared, defaultClass string) *REST {
 }
 
 var _ rest.NamedCreater = &REST{}
-
-func (*REST) New() runtime.Object { return &sandbox.SandboxEnrol{} }
-
-func (*REST) Destroy() {} // the main resource destroys the store
 
 // EnrolmentName is the name of the claim in which a subject signs in to a Connection. So there is one such claim at a time.
 func EnrolmentName(connection, subject string) string {

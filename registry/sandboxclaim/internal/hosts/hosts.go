@@ -20,12 +20,14 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 )
 
 // REST serves sandboxclaims/{name}/hosts. It stores the list in the claim's status, and waits until the
 // controllers report that it is in force.
 type REST struct {
+	restutil.Subresource[sandbox.SandboxHosts]
 	claims      *sandboxclaim.Store
 	sandboxes   sandboxclaim.SandboxReader
 	connections sandboxclaim.ConnectionFinder
@@ -36,10 +38,6 @@ func NewREST(shared sandboxclaim.Shared) *REST {
 }
 
 var _ rest.NamedCreater = &REST{}
-
-func (*REST) New() runtime.Object { return &sandbox.SandboxHosts{} }
-
-func (*REST) Destroy() {} // the main resource destroys the store
 
 func (r *REST) Create(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc,
 	options *metav1.CreateOptions) (runtime.Object, error) {

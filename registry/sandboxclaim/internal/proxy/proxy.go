@@ -27,6 +27,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/renewals"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/portproxy"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 )
 
@@ -35,6 +36,7 @@ const maxProxied = 128
 
 // REST serves sandboxclaims/{name}/proxy/{port}/{path}, which leads to a port of the claim's sandbox.
 type REST struct {
+	restutil.Subresource[sandbox.SandboxProxyOptions]
 	claims    *sandboxclaim.Store
 	pods      sandboxclaim.PodFinder
 	open      *fairshare.Limit[string] // by namespace
@@ -51,10 +53,6 @@ func NewREST(shared sandboxclaim.Shared) *REST {
 }
 
 var _ rest.Connecter = &REST{}
-
-func (*REST) New() runtime.Object { return &sandbox.SandboxProxyOptions{} }
-
-func (*REST) Destroy() {} // the main resource destroys the store
 
 func (r *REST) NewConnectOptions() (runtime.Object, bool, string) { return r.New(), true, "path" }
 

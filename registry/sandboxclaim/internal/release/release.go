@@ -22,11 +22,13 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 )
 
 // REST serves sandboxclaims/{name}/release, which says that a conversation has ended, or that it goes on after all.
 type REST struct {
+	restutil.Subresource[sandbox.SandboxRelease]
 	claims *sandboxclaim.Store
 }
 
@@ -35,10 +37,6 @@ func NewREST(shared sandboxclaim.Shared) *REST {
 }
 
 var _ rest.NamedCreater = &REST{}
-
-func (*REST) New() runtime.Object { return &sandbox.SandboxRelease{} }
-
-func (*REST) Destroy() {} // the main resource destroys the store
 
 // Create releases the named claim, or with - all claims of the session, or cancels their release. It is no error if there are none.
 func (r *REST) Create(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc, options *metav1.CreateOptions) (runtime.Object, error) {

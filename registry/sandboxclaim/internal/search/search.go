@@ -30,6 +30,7 @@ import (
 
 // REST serves sandboxclaims/-/search, which lists a runtime's sandboxes for callers who may not list claims.
 type REST struct {
+	restutil.Subresource[sandbox.SandboxSearch]
 	claims    *sandboxclaim.Store
 	sandboxes sandboxclaim.SandboxReader
 	classes   sandboxclaim.ClassFinder
@@ -40,10 +41,6 @@ func NewREST(shared sandboxclaim.Shared) *REST {
 }
 
 var _ rest.NamedCreater = &REST{}
-
-func (*REST) New() runtime.Object { return &sandbox.SandboxSearch{} }
-
-func (*REST) Destroy() {} // the main resource destroys the store
 
 func (r *REST) Create(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc,
 	_ *metav1.CreateOptions) (runtime.Object, error) {

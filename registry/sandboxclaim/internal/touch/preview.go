@@ -18,11 +18,13 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/reuse"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/e2bid"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 )
 
 // PreviewREST serves sandboxclaims/{uid}/preview, by which the gateway finds the pod of a public preview.
 type PreviewREST struct {
+	restutil.Subresource[sandbox.SandboxPreview]
 	claims *sandboxclaim.Store
 	touch  *REST
 }
@@ -32,10 +34,6 @@ func NewPreviewREST(touch *REST) *PreviewREST {
 }
 
 var _ rest.NamedCreater = &PreviewREST{}
-
-func (*PreviewREST) New() runtime.Object { return &sandbox.SandboxPreview{} }
-
-func (*PreviewREST) Destroy() {} // the main resource destroys the store
 
 // Create gives the same answer for a sandbox that is private, that does not run, and that does not exist. Only for a
 // sandbox of E2B's SDKs does it tell the first case from the others.

@@ -22,6 +22,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
+	"github.com/altairalabs/omnia-sandboxes/registry/internal/restutil"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 )
 
@@ -30,6 +31,7 @@ const maxFinding = 256
 
 // REST serves sandboxclaims/{name}/touch, which says that a sandbox is in use.
 type REST struct {
+	restutil.Subresource[sandbox.SandboxTouch]
 	claims    *sandboxclaim.Store
 	pods      sandboxclaim.PodFinder
 	keys      func() keys.Ring
@@ -47,10 +49,6 @@ func NewREST(shared sandboxclaim.Shared) *REST {
 }
 
 var _ rest.NamedCreater = &REST{}
-
-func (*REST) New() runtime.Object { return &sandbox.SandboxTouch{} }
-
-func (*REST) Destroy() {} // the main resource destroys the store
 
 func (r *REST) Create(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc, options *metav1.CreateOptions) (runtime.Object, error) {
 	body, ok := obj.(*sandbox.SandboxTouch)

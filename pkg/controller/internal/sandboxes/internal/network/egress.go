@@ -89,11 +89,6 @@ func (r *Step) noteDNS(to *step.Egress) {
 	}
 }
 
-func allowsEgress(s *v1alpha1.Sandbox) bool {
-	egress := s.Spec.Class.Egress
-	return egress != nil && (egress.DNS || len(egress.AllowedServices) > 0)
-}
-
 // selectsHostNetwork reports whether the Service selects pods with hostNetwork. Most network plugins treat their
 // traffic as the node's, which no NetworkPolicy rule that selects pods allows. known is false if that could not be
 // read, which must not hold up the sandbox.

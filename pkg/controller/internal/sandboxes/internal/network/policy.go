@@ -72,11 +72,11 @@ func outdated(s *v1alpha1.Sandbox, built, live *networkingv1.NetworkPolicy) bool
 	updated.Spec.Egress = live.Spec.Egress
 	proxyMoved := s.Spec.Egress != nil && equality.Semantic.DeepEqual(
 		policies.WithoutProxyAddress(built.Spec.Egress), policies.WithoutProxyAddress(live.Spec.Egress))
-	return (allowsEgress(s) || proxyMoved) && policies.SameNetworkPolicy(updated, live)
+	return (lifecycle.AllowsEgress(&s.Spec.Class) || proxyMoved) && policies.SameNetworkPolicy(updated, live)
 }
 
 func (r *Step) recordUpdated(s *v1alpha1.Sandbox, policy *networkingv1.NetworkPolicy) {
-	if !allowsEgress(s) {
+	if !lifecycle.AllowsEgress(&s.Spec.Class) {
 		return
 	}
 	r.Events.Record(setup.Event{

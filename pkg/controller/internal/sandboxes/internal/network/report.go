@@ -32,7 +32,7 @@ func (r *Step) Report(ctx context.Context, w *step.Work) (_ lifecycle.Obstacle, 
 			apimeta.RemoveStatusCondition(&s.Status.Conditions, condition.Type)
 		}
 	}
-	put(lifecycle.EgressResolved(allowsEgress(s) || len(w.Egress.Faults) > 0, w.Egress.Faults))
+	put(lifecycle.EgressResolved(lifecycle.AllowsEgress(&s.Spec.Class) || len(w.Egress.Faults) > 0, w.Egress.Faults))
 	if w.Seen.Pod.Unisolated && len(w.Seen.Widenings) == 0 {
 		put(lifecycle.StartedUnisolated(), true)
 	} else {
