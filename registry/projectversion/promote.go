@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -100,10 +99,7 @@ func (r *PromoteREST) Create(ctx context.Context, name string, obj runtime.Objec
 // checkBody validates the body, and then sends it through admission.
 func checkBody(ctx context.Context, subresource, name string, obj runtime.Object,
 	admit rest.ValidateObjectFunc) (*sandbox.SandboxSync, error) {
-	body, ok := obj.(*sandbox.SandboxSync)
-	if !ok {
-		return nil, apierrors.NewBadRequest(fmt.Sprintf("the body is a %T: send a SandboxSync", obj))
-	}
+	body := obj.(*sandbox.SandboxSync)
 	if err := refusal.OtherName("SandboxSync", body.Name, name); err != nil {
 		return nil, err
 	}

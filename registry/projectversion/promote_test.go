@@ -182,7 +182,6 @@ func TestPromote_ABadBodyOrADryRun_WritesNothing(t *testing.T) {
 	r := alone(t)
 	deny := func(context.Context, runtime.Object) error { return apierrors.NewBadRequest("a policy denies it") }
 	for says, body := range map[string]runtime.Object{
-		"send a SandboxSync":                 &sandbox.SandboxTouch{},
 		"leave it empty or make it the same": &sandbox.SandboxSync{ObjectMeta: metav1.ObjectMeta{Name: "y"}},
 		"spec.version: Invalid value":        &sandbox.SandboxSync{Spec: asked{Version: "/"}},
 		"a policy denies it":                 &sandbox.SandboxSync{},

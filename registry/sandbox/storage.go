@@ -3,6 +3,7 @@ package sandbox
 import (
 	"time"
 
+	autoscalingv1 "k8s.io/api/autoscaling/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/registry/generic"
 	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
@@ -10,6 +11,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
+	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/sharing"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
@@ -25,7 +27,7 @@ var kind = restutil.Kind{
 type Storage struct {
 	Sandboxes *REST
 	Status    *StatusREST
-	Scale     *ScaleREST
+	Scale     *restutil.ScaleREST
 	Free      *Free // must run while the server serves
 }
 
@@ -58,7 +60,14 @@ func NewStorage(scheme *runtime.Scheme, getter generic.RESTOptionsGetter, etcd *
 		return nil, err
 	}
 	return &Storage{
-		Sandboxes: &REST{store}, Scale: &ScaleREST{store: store}, Free: newFree(store, joined, storeSince),
+		Sandboxes: &REST{store}, Scale: &restutil.ScaleREST{Store: store, Of: scaleOf}, Free: newFree(store, joined, storeSince),
 		Status: &StatusREST{StatusREST: restutil.StatusREST{Store: statusStore}, joined: restutil.StatusREST{Store: joinedStatus}},
 	}, nil
+}
+
+// scaleOf is always 1. Kubernetes asks for it when a PodDisruptionBudget with maxUnavailable or a percentage selects a
+// sandbox's pod: without an answer the budget would block every eviction.
+func scaleOf(obj runtime.Object) *autoscalingv1.Scale {
+	box := obj.(*sandbox.Sandbox)
+	return restutil.NewScale(&box.ObjectMeta, 1, 1, v1alpha1.LabelSandboxUID+"="+string(box.UID))
 }

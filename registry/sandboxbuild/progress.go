@@ -3,7 +3,6 @@ package sandboxbuild
 import (
 	"context"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/endpoints/request"
@@ -45,12 +44,8 @@ var _ rest.NamedCreater = &ProgressREST{}
 
 func (r *ProgressREST) Create(ctx context.Context, id string, obj runtime.Object, admit rest.ValidateObjectFunc,
 	_ *metav1.CreateOptions) (runtime.Object, error) {
-	body, ok := obj.(*sandbox.BuildProgress)
-	if !ok {
-		return nil, apierrors.NewBadRequest("send a BuildProgress")
-	}
-	errs := validation.ValidateBuildProgress(body)
-	if err := callers.CheckBody(ctx, "BuildProgress", id, body, errs, admit); err != nil {
+	body := obj.(*sandbox.BuildProgress)
+	if err := callers.CheckBody(ctx, id, body, validation.ValidateBuildProgress(body), admit); err != nil {
 		return nil, err
 	}
 	owner, err := r.claims.Callers.Authorize(ctx, request.NamespaceValue(ctx), body.Spec.AgentRuntime)

@@ -50,12 +50,8 @@ var _ rest.NamedCreater = &StartREST{}
 
 func (r *StartREST) Create(ctx context.Context, id string, obj runtime.Object, admit rest.ValidateObjectFunc,
 	options *metav1.CreateOptions) (runtime.Object, error) {
-	body, ok := obj.(*sandbox.BuildStart)
-	if !ok {
-		return nil, apierrors.NewBadRequest("send a BuildStart")
-	}
-	errs := validation.ValidateBuildStart(id, body)
-	if err := callers.CheckBody(ctx, "BuildStart", id, body, errs, admit); err != nil {
+	body := obj.(*sandbox.BuildStart)
+	if err := callers.CheckBody(ctx, id, body, validation.ValidateBuildStart(id, body), admit); err != nil {
 		return nil, err
 	}
 	owner, err := r.authorizeBuilds(ctx, body.Spec.AgentRuntime)

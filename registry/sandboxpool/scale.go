@@ -9,9 +9,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/managedfields"
-	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
 	"k8s.io/apiserver/pkg/registry/rest"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
@@ -22,49 +20,25 @@ import (
 )
 
 // ScaleREST serves sandboxpools/{name}/scale, by which kubectl scale and autoscalers read and write spec.replicas.
-type ScaleREST struct {
-	restutil.Subresource[autoscalingv1.Scale]
-	store *genericregistry.Store
-}
+type ScaleREST struct{ restutil.ScaleREST }
 
-var (
-	_ rest.Patcher                  = &ScaleREST{}
-	_ rest.GroupVersionKindProvider = &ScaleREST{}
-)
-
-// GroupVersionKind says that a Scale is of another group.
-func (*ScaleREST) GroupVersionKind(schema.GroupVersion) schema.GroupVersionKind {
-	return autoscalingv1.SchemeGroupVersion.WithKind("Scale")
-}
-
-func (r *ScaleREST) Get(ctx context.Context, name string, options *metav1.GetOptions) (runtime.Object, error) {
-	obj, err := r.store.Get(ctx, name, options)
-	if err != nil {
-		return nil, err
-	}
-	return scaleOf(obj.(*sandbox.SandboxPool)), nil
-}
+var _ rest.Patcher = &ScaleREST{}
 
 // Update changes spec.replicas of the pool. Admission sees the Scale, as it does for Kubernetes' own kinds.
 func (r *ScaleREST) Update(ctx context.Context, name string, info rest.UpdatedObjectInfo, _ rest.ValidateObjectFunc, validate rest.ValidateObjectUpdateFunc, _ bool, options *metav1.UpdateOptions) (runtime.Object, bool, error) {
 	validatePool := func(ctx context.Context, obj, old runtime.Object) error {
-		return validate(ctx, scaleOf(obj.(*sandbox.SandboxPool)), scaleOf(old.(*sandbox.SandboxPool)))
+		return validate(ctx, scaleOf(obj), scaleOf(old))
 	}
-	obj, _, err := r.store.Update(ctx, name, scaled{info}, nil, validatePool, false, options)
+	obj, _, err := r.Store.Update(ctx, name, scaled{info}, nil, validatePool, false, options)
 	if err != nil {
 		return nil, false, err
 	}
-	return scaleOf(obj.(*sandbox.SandboxPool)), false, nil
+	return scaleOf(obj), false, nil
 }
 
-func scaleOf(pool *sandbox.SandboxPool) *autoscalingv1.Scale {
-	return &autoscalingv1.Scale{
-		ObjectMeta: metav1.ObjectMeta{
-			Name: pool.Name, Namespace: pool.Namespace, UID: pool.UID, ResourceVersion: pool.ResourceVersion, CreationTimestamp: pool.CreationTimestamp,
-		},
-		Spec:   autoscalingv1.ScaleSpec{Replicas: ptr.Deref(pool.Spec.Replicas, 0)},
-		Status: autoscalingv1.ScaleStatus{Replicas: pool.Status.Replicas, Selector: pool.Status.Selector},
-	}
+func scaleOf(obj runtime.Object) *autoscalingv1.Scale {
+	pool := obj.(*sandbox.SandboxPool)
+	return restutil.NewScale(&pool.ObjectMeta, ptr.Deref(pool.Spec.Replicas, 0), pool.Status.Replicas, pool.Status.Selector)
 }
 
 // replicasPath says where a pool has what a Scale calls spec.replicas, for the managed fields.

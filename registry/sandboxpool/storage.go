@@ -68,5 +68,6 @@ func NewStorage(scheme *runtime.Scheme, getter generic.RESTOptionsGetter) (*Stor
 	store.BeginCreate = pools.beginCreate
 	keepSpec := func(next, old *sandbox.SandboxPool) { next.Spec = old.Spec }
 	statusStore := restutil.StatusStore(store, rules, keepSpec, validation.ValidateSandboxPoolStatusUpdate)
-	return &Storage{Pools: pools, Status: &restutil.StatusREST{Store: statusStore}, Scale: &ScaleREST{store: store}}, nil
+	scale := &ScaleREST{restutil.ScaleREST{Store: store, Of: scaleOf}}
+	return &Storage{Pools: pools, Status: &restutil.StatusREST{Store: statusStore}, Scale: scale}, nil
 }

@@ -57,12 +57,11 @@ var _, _ rest.NamedCreater = &SearchREST{}, &RemoveREST{}
 
 func (r *SearchREST) Create(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc,
 	_ *metav1.CreateOptions) (runtime.Object, error) {
-	body, ok := obj.(*sandbox.SnapshotSearch)
-	if !ok || name != v1alpha1.AnyClaim {
+	body := obj.(*sandbox.SnapshotSearch)
+	if name != v1alpha1.AnyClaim {
 		return nil, apierrors.NewBadRequest("send a SnapshotSearch to sandboxsnapshots/-/search")
 	}
-	errs := validation.ValidateSnapshotSearch(body)
-	if err := callers.CheckBody(ctx, "SnapshotSearch", name, body, errs, admit); err != nil {
+	if err := callers.CheckBody(ctx, name, body, validation.ValidateSnapshotSearch(body), admit); err != nil {
 		return nil, err
 	}
 	spec := &body.Spec
@@ -91,12 +90,11 @@ func (r *SearchREST) Create(ctx context.Context, name string, obj runtime.Object
 
 func (r *RemoveREST) Create(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc,
 	options *metav1.CreateOptions) (runtime.Object, error) {
-	body, ok := obj.(*sandbox.SnapshotRemove)
-	if !ok || name != v1alpha1.AnyClaim {
+	body := obj.(*sandbox.SnapshotRemove)
+	if name != v1alpha1.AnyClaim {
 		return nil, apierrors.NewBadRequest("send a SnapshotRemove to sandboxsnapshots/-/remove")
 	}
-	errs := validation.ValidateSnapshotRemove(body)
-	if err := callers.CheckBody(ctx, "SnapshotRemove", name, body, errs, admit); err != nil {
+	if err := callers.CheckBody(ctx, name, body, validation.ValidateSnapshotRemove(body), admit); err != nil {
 		return nil, err
 	}
 	owner, all, err := r.ofRuntime(ctx, body.Spec.AgentRuntime)

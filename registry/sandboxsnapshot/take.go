@@ -39,13 +39,11 @@ var _ rest.NamedCreater = &TakeREST{}
 
 func (r *TakeREST) Create(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc,
 	options *metav1.CreateOptions) (runtime.Object, error) {
-	body, ok := obj.(*sandbox.SnapshotTake)
-	if !ok || name == v1alpha1.AnyClaim {
-		return nil, apierrors.NewBadRequest(
-			"send a SnapshotTake, and put the claim's name (status.claimName of the acquire) in the URL")
+	body := obj.(*sandbox.SnapshotTake)
+	if name == v1alpha1.AnyClaim {
+		return nil, apierrors.NewBadRequest("put the claim's name (status.claimName of the acquire) in the URL")
 	}
-	errs := validation.ValidateSnapshotTake(body)
-	if err := callers.CheckBody(ctx, "SnapshotTake", name, body, errs, admit); err != nil {
+	if err := callers.CheckBody(ctx, name, body, validation.ValidateSnapshotTake(body), admit); err != nil {
 		return nil, err
 	}
 	snapshot, err := r.take(ctx, name, v1alpha1.SnapshotTakeSpec(body.Spec), options)

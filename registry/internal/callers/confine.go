@@ -3,6 +3,7 @@ package callers
 import (
 	"context"
 	"errors"
+	"reflect"
 
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -88,8 +89,8 @@ func ConfineTouch(grant *callertoken.Grant, spec *sandbox.SandboxTouchSpec) {
 
 // CheckBody refuses the body of an action if the caller's grant does not allow it, or if validation has found errors.
 // It sends any other through admission.
-func CheckBody(ctx context.Context, kind, name string, body runtime.Object, errs field.ErrorList,
-	admit rest.ValidateObjectFunc) error {
+func CheckBody(ctx context.Context, name string, body runtime.Object, errs field.ErrorList, admit rest.ValidateObjectFunc) error {
+	kind := reflect.TypeOf(body).Elem().Name()
 	if err := refusal.OtherName(kind, body.(metav1.Object).GetName(), name); err != nil {
 		return err
 	}

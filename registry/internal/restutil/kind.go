@@ -79,7 +79,7 @@ func Attributes[T runtime.Object](selectable func(T) fields.Set) storage.AttrFun
 	}
 }
 
-// Subresource is embedded in the storage of a subresource whose body is a T.
+// Subresource is embedded in the storage of a subresource whose body is a T. The handler decodes nothing else.
 type Subresource[T any] struct{}
 
 func (Subresource[T]) New() runtime.Object { return any(new(T)).(runtime.Object) }

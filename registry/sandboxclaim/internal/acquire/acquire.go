@@ -5,11 +5,9 @@ package acquire
 
 import (
 	"context"
-	"fmt"
 	"path"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/audit"
@@ -93,10 +91,7 @@ var _ rest.NamedCreater = &REST{}
 // Create handles an acquire. name is a claim's name, or - for the claim that the body describes.
 func (r *REST) Create(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc,
 	options *metav1.CreateOptions) (runtime.Object, error) {
-	body, ok := obj.(*sandbox.SandboxAcquire)
-	if !ok {
-		return nil, apierrors.NewBadRequest(fmt.Sprintf("the body is a %T: send a SandboxAcquire", obj))
-	}
+	body := obj.(*sandbox.SandboxAcquire)
 	began := r.clock.Now()
 	spanned, span := spans.Start(ctx, spans.Acquire)
 	answer, err := r.acquire(spanned, span, name, body, admit, options)
@@ -120,7 +115,7 @@ func (r *REST) acquire(ctx context.Context, span spans.Span, name string, body *
 	if body.Spec.Settings != nil { // neither validating admission nor the answer gets them
 		body.Spec.Settings.Variables = nil
 	}
-	if err := callers.CheckBody(ctx, "SandboxAcquire", name, body, errs, admit); err != nil {
+	if err := callers.CheckBody(ctx, name, body, errs, admit); err != nil {
 		return nil, err
 	}
 	callers.ConfineAcquire(access.CallerOf(ctx).Grant, &spec)

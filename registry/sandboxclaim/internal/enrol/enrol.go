@@ -74,12 +74,8 @@ type enrolment struct {
 
 // Create handles an enrol. name is - or the name of the caller's enrolment.
 func (r *REST) Create(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc, options *metav1.CreateOptions) (runtime.Object, error) {
-	body, ok := obj.(*sandbox.SandboxEnrol)
-	if !ok {
-		return nil, apierrors.NewBadRequest(fmt.Sprintf("the body is a %T: send a SandboxEnrol", obj))
-	}
-	errs := validation.ValidateSandboxEnrol(body)
-	if err := callers.CheckBody(ctx, "SandboxEnrol", name, body, errs, admit); err != nil {
+	body := obj.(*sandbox.SandboxEnrol)
+	if err := callers.CheckBody(ctx, name, body, validation.ValidateSandboxEnrol(body), admit); err != nil {
 		return nil, err
 	}
 	e := &enrolment{REST: r, spec: &body.Spec, options: options, named: name != v1alpha1.AnyClaim}

@@ -41,13 +41,11 @@ var _ rest.NamedCreater = &REST{}
 
 func (r *REST) Create(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc,
 	options *metav1.CreateOptions) (runtime.Object, error) {
-	body, ok := obj.(*sandbox.SandboxHosts)
-	if !ok || name == v1alpha1.AnyClaim {
-		return nil, apierrors.NewBadRequest(
-			"send a SandboxHosts, and put the claim's name (status.claimName of the acquire) in the URL")
+	body := obj.(*sandbox.SandboxHosts)
+	if name == v1alpha1.AnyClaim {
+		return nil, apierrors.NewBadRequest("put the claim's name (status.claimName of the acquire) in the URL")
 	}
-	errs := validation.ValidateSandboxHosts(body)
-	if err := callers.CheckBody(ctx, "SandboxHosts", name, body, errs, admit); err != nil {
+	if err := callers.CheckBody(ctx, name, body, validation.ValidateSandboxHosts(body), admit); err != nil {
 		return nil, err
 	}
 	claim, _, err := r.claims.GetForUse(ctx, name, body.Spec.UID)

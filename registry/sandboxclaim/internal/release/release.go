@@ -3,7 +3,6 @@ package release
 
 import (
 	"context"
-	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -40,12 +39,8 @@ var _ rest.NamedCreater = &REST{}
 
 // Create releases the named claim, or with - all claims of the session, or cancels their release. It is no error if there are none.
 func (r *REST) Create(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc, options *metav1.CreateOptions) (runtime.Object, error) {
-	body, ok := obj.(*sandbox.SandboxRelease)
-	if !ok {
-		return nil, apierrors.NewBadRequest(fmt.Sprintf("the body is a %T: send a SandboxRelease", obj))
-	}
-	errs := validation.ValidateSandboxRelease(body, name == v1alpha1.AnyClaim)
-	if err := callers.CheckBody(ctx, "SandboxRelease", name, body, errs, admit); err != nil {
+	body := obj.(*sandbox.SandboxRelease)
+	if err := callers.CheckBody(ctx, name, body, validation.ValidateSandboxRelease(body, name == v1alpha1.AnyClaim), admit); err != nil {
 		return nil, err
 	}
 	claims, owner, err := r.find(ctx, name, body)

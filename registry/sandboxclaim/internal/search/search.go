@@ -44,12 +44,11 @@ var _ rest.NamedCreater = &REST{}
 
 func (r *REST) Create(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc,
 	_ *metav1.CreateOptions) (runtime.Object, error) {
-	body, ok := obj.(*sandbox.SandboxSearch)
-	if !ok || name != v1alpha1.AnyClaim {
+	body := obj.(*sandbox.SandboxSearch)
+	if name != v1alpha1.AnyClaim {
 		return nil, apierrors.NewBadRequest("send a SandboxSearch to sandboxclaims/-/search")
 	}
-	errs := validation.ValidateSandboxSearch(body)
-	if err := callers.CheckBody(ctx, "SandboxSearch", name, body, errs, admit); err != nil {
+	if err := callers.CheckBody(ctx, name, body, validation.ValidateSandboxSearch(body), admit); err != nil {
 		return nil, err
 	}
 	owner, err := r.claims.Callers.Authorize(ctx, request.NamespaceValue(ctx), body.Spec.AgentRuntime)

@@ -3,7 +3,6 @@ package touch
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -51,15 +50,11 @@ func NewREST(shared sandboxclaim.Shared) *REST {
 var _ rest.NamedCreater = &REST{}
 
 func (r *REST) Create(ctx context.Context, name string, obj runtime.Object, admit rest.ValidateObjectFunc, options *metav1.CreateOptions) (runtime.Object, error) {
-	body, ok := obj.(*sandbox.SandboxTouch)
-	if !ok {
-		return nil, apierrors.NewBadRequest(fmt.Sprintf("the body is a %T: send a SandboxTouch", obj))
-	}
+	body := obj.(*sandbox.SandboxTouch)
 	if name == v1alpha1.AnyClaim {
 		return nil, apierrors.NewBadRequest("touch renews one claim: put its name (status.claimName of the acquire) in the URL")
 	}
-	errs := validation.ValidateSandboxTouch(body)
-	if err := callers.CheckBody(ctx, "SandboxTouch", name, body, errs, admit); err != nil {
+	if err := callers.CheckBody(ctx, name, body, validation.ValidateSandboxTouch(body), admit); err != nil {
 		return nil, err
 	}
 	spec := &body.Spec
