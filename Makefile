@@ -296,7 +296,7 @@ $(1); status=$$?; go run ./hack/cluster down && exit $$status
 endef
 
 .PHONY: verify
-verify: verify-quick verify-slow ## Check format, lint, generated files, compatibility with all releases, and known vulnerabilities
+verify: verify-quick verify-slow ## Check format, lint, generated files, compatibility with the last release, and known vulnerabilities
 
 .PHONY: verify-quick
 verify-quick: verify-format verify-tidy verify-docs verify-lint verify-scripts verify-compat ## Run the checks of make test

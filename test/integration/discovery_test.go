@@ -3,11 +3,13 @@ package integration
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
@@ -89,6 +91,28 @@ func TestDiscovery_Golden(t *testing.T) {
 		{Name: "trusttiers", SingularName: "trusttier", Kind: "TrustTier", Verbs: allVerbs},
 		{Name: "workspacedirectories", SingularName: "workspacedirectory", Namespaced: true, Kind: "WorkspaceDirectory", Verbs: allVerbs, ShortNames: []string{"wsdir"}},
 	}, list.APIResources)
+}
+
+func TestActions_WithABodyOfAnotherKind_AreBadRequests(t *testing.T) {
+	w := newWorld(t, onFakeNodes)
+	version := v1alpha1.SchemeGroupVersion.String()
+	list, err := w.Kube.Discovery().ServerResourcesForGroupVersion(version)
+	require.NoError(t, err)
+	actions := slices.DeleteFunc(list.APIResources, func(r metav1.APIResource) bool {
+		return !slices.Equal(r.Verbs, actionVerbs) || strings.HasSuffix(r.Name, "/proxy")
+	})
+	require.NotEmpty(t, actions)
+	for _, action := range actions {
+		resource, subresource, _ := strings.Cut(action.Name, "/")
+		for _, kind := range []metav1.TypeMeta{{APIVersion: version, Kind: "SandboxClass"}, {APIVersion: "v1", Kind: "Status"}} {
+			body, err := json.Marshal(kind)
+			require.NoError(t, err)
+			err = w.Kube.Discovery().RESTClient().Post().
+				AbsPath("/apis", version, "namespaces", w.namespace, resource, "x", subresource).
+				SetHeader("Content-Type", runtime.ContentTypeJSON).Body(body).Do(t.Context()).Error()
+			assert.True(t, apierrors.IsBadRequest(err), "a %s to %s: %v", kind.Kind, action.Name, err)
+		}
+	}
 }
 
 func TestOpenAPI_DescribesEveryField(t *testing.T) {
