@@ -43,7 +43,7 @@ type strategy[T object] struct {
 
 func (k kind[T]) newStore(scheme *runtime.Scheme, getter generic.RESTOptionsGetter) (*genericregistry.Store, error) {
 	rules := strategy[T]{DeclarativeValidation: rest.DeclarativeValidation{Scheme: scheme}, kind: k}
-	return k.NewStore(rules, rules, generic.StoreOptions{RESTOptions: getter})
+	return k.NewStore(rules, rules.table(), generic.StoreOptions{RESTOptions: getter})
 }
 
 func (k kind[T]) specChanged(obj, old runtime.Object) bool {
@@ -81,9 +81,9 @@ func (s strategy[T]) ValidateUpdate(_ context.Context, obj, old runtime.Object) 
 	return append(errs, validation.NewErrors(s.validate(old.(T)), s.validate(obj.(T)))...)
 }
 
-func (s strategy[T]) ConvertToTable(_ context.Context, obj, options runtime.Object) (*metav1.Table, error) {
+func (s strategy[T]) table() rest.TableConvertor {
 	columns := slices.Concat([]metav1.TableColumnDefinition{restutil.NameColumn}, s.columns, []metav1.TableColumnDefinition{restutil.AgeColumn})
-	return restutil.Table(obj, options, columns, func(item runtime.Object, age string) []any {
-		return slices.Concat([]any{metaOf(item).Name}, s.cells(item.(T)), []any{age})
+	return restutil.Table(columns, func(item T, age string) []any {
+		return slices.Concat([]any{metaOf(item).Name}, s.cells(item), []any{age})
 	})
 }

@@ -193,5 +193,6 @@ func indexBy(value func(*sandbox.SandboxClaim) string) cache.IndexFunc {
 }
 
 func predicate(label labels.Selector, field fields.Selector) storage.SelectionPredicate {
-	return storage.SelectionPredicate{Label: label, Field: field, GetAttrs: getAttrs, IndexFields: []string{UidField, SessionField}}
+	return storage.SelectionPredicate{Label: label, Field: field, GetAttrs: restutil.Attributes(selectable),
+		IndexFields: []string{UidField, SessionField}}
 }

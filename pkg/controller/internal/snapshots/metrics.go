@@ -3,23 +3,20 @@ package snapshots
 import (
 	"context"
 
-	"k8s.io/component-base/metrics"
 	"k8s.io/klog/v2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/snapshotrules"
-	servermetrics "github.com/altairalabs/omnia-sandboxes/internal/server/metrics"
+	"github.com/altairalabs/omnia-sandboxes/internal/server/metrics"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/setup"
 )
 
 var (
-	fullestDesc = metrics.NewDesc("sandbox_omnia_snapshot_namespace_max_usage_ratio",
-		"The share of --snapshot-namespace-size that the snapshots of the fullest namespace take.",
-		nil, nil, metrics.ALPHA, "")
-	usageDesc = servermetrics.Desc("namespace_snapshot_usage_ratio",
-		"The share of --snapshot-namespace-size that the namespace's snapshots take.",
-		servermetrics.TenantLabel)
+	fullestDesc = metrics.Desc("snapshot_namespace_max_usage_ratio",
+		"The share of --snapshot-namespace-size that the snapshots of the fullest namespace take.")
+	usageDesc = metrics.Desc("namespace_snapshot_usage_ratio",
+		"The share of --snapshot-namespace-size that the namespace's snapshots take.", metrics.TenantLabel)
 
 	gauges = setup.NewGauges(fullestDesc, usageDesc)
 )
@@ -43,7 +40,7 @@ func (r *Reconciler) collect(set setup.SetGauge) {
 	}
 	byLabel := map[string]int64{}
 	for namespace, bytes := range used {
-		label := servermetrics.ForTenant(namespace)
+		label := metrics.ForTenant(namespace)
 		byLabel[label] = max(byLabel[label], bytes)
 	}
 	for label, bytes := range byLabel {
