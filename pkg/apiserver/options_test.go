@@ -120,7 +120,7 @@ func TestNewStoreIsAcceptedOnlyByTheFlag(t *testing.T) {
 }
 
 func TestNoProtobufIsOffered(t *testing.T) {
-	for _, info := range (scheme.WithoutProtobuf{scheme.Codecs}).SupportedMediaTypes() {
+	for _, info := range (scheme.WithoutProtobuf{NegotiatedSerializer: scheme.Codecs}).SupportedMediaTypes() {
 		assert.NotContains(t, info.MediaType, "protobuf", "the namespace controller would request it, and fail")
 	}
 }

@@ -226,7 +226,7 @@ func (s *Server) addResources(c *Config, completed genericapiserver.CompletedCon
 
 func (s *Server) install(claims *claimstorage.Storage, resources map[string]rest.Storage) error {
 	group := genericapiserver.NewDefaultAPIGroupInfo(sandbox.GroupName, scheme.Scheme, runtime.NewParameterCodec(scheme.Scheme), scheme.Codecs)
-	group.NegotiatedSerializer = scheme.WithoutProtobuf{scheme.Codecs}
+	group.NegotiatedSerializer = scheme.WithoutProtobuf{NegotiatedSerializer: scheme.Codecs}
 	group.VersionedResourcesStorageMap[v1alpha1.SchemeGroupVersion.Version] = resources
 	if err := s.Generic.InstallAPIGroup(&group); err != nil {
 		return fmt.Errorf("installing the group %s: %w", sandbox.GroupName, err)

@@ -15,19 +15,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/generated/clientset/versioned/fake"
 )
 
-// recordReleases answers each release with err.
-func recordReleases(set *fake.Clientset, err error) *[]v1alpha1.SandboxReleaseSpec {
-	var released []v1alpha1.SandboxReleaseSpec
-	set.PrependReactor("create", "sandboxclaims", func(action clienttesting.Action) (bool, runtime.Object, error) {
-		body, isRelease := action.(clienttesting.CreateAction).GetObject().(*v1alpha1.SandboxRelease)
-		if isRelease {
-			released = append(released, body.Spec)
-		}
-		return isRelease, body, err
-	})
-	return &released
-}
-
 func TestAcquire_WithKeepWaiting_WaitsAnHourWithoutLosingItsPosition(t *testing.T) {
 	full := reply{err: apierrors.NewTooManyRequests("full", 1)}
 	restarting := reply{err: apierrors.NewServiceUnavailable("restarting")}

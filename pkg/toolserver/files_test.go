@@ -29,15 +29,15 @@ func TestReadFile(t *testing.T) {
 		in   mcptools.ReadInput
 		want mcptools.ReadResult
 	}{
-		"text: as it is":                {"a€", mcptools.ReadInput{}, mcptools.ReadResult{"a€", "utf8", 4, true, 0}},
-		"the middle: more follows":      {"abcd", mcptools.ReadInput{Offset: 1, Length: 2}, mcptools.ReadResult{"bc", "utf8", 4, false, 3}},
-		"exactly to the end: eof":       {"abcd", mcptools.ReadInput{Offset: 2, Length: 2}, mcptools.ReadResult{"cd", "utf8", 4, true, 0}},
-		"past the end: empty":           {"abcd", mcptools.ReadInput{Offset: 9}, mcptools.ReadResult{"", "utf8", 4, true, 0}},
+		"text: as it is":                {"a€", mcptools.ReadInput{}, mcptools.ReadResult{Content: "a€", Encoding: "utf8", Size: 4, EOF: true}},
+		"the middle: more follows":      {"abcd", mcptools.ReadInput{Offset: 1, Length: 2}, mcptools.ReadResult{Content: "bc", Encoding: "utf8", Size: 4, NextOffset: 3}},
+		"exactly to the end: eof":       {"abcd", mcptools.ReadInput{Offset: 2, Length: 2}, mcptools.ReadResult{Content: "cd", Encoding: "utf8", Size: 4, EOF: true}},
+		"past the end: empty":           {"abcd", mcptools.ReadInput{Offset: 9}, mcptools.ReadResult{Encoding: "utf8", Size: 4, EOF: true}},
 		"large: the first MiB":          {large + "y", mcptools.ReadInput{}, mcptools.ReadResult{large, "utf8", mcptools.MaxContent + 1, false, mcptools.MaxContent}},
-		"a zero byte: base64":           {"\x00", mcptools.ReadInput{}, mcptools.ReadResult{"AA==", "base64", 1, true, 0}},
-		"cut in a character: before it": {"a€b", mcptools.ReadInput{Length: 2}, mcptools.ReadResult{"a", "utf8", 5, false, 1}},
-		"less than a character: base64": {"€", mcptools.ReadInput{Length: 1}, mcptools.ReadResult{"4g==", "base64", 3, false, 1}},
-		"ends in a character: base64":   {"a\xe2", mcptools.ReadInput{}, mcptools.ReadResult{"YeI=", "base64", 2, true, 0}},
+		"a zero byte: base64":           {"\x00", mcptools.ReadInput{}, mcptools.ReadResult{Content: "AA==", Encoding: "base64", Size: 1, EOF: true}},
+		"cut in a character: before it": {"a€b", mcptools.ReadInput{Length: 2}, mcptools.ReadResult{Content: "a", Encoding: "utf8", Size: 5, NextOffset: 1}},
+		"less than a character: base64": {"€", mcptools.ReadInput{Length: 1}, mcptools.ReadResult{Content: "4g==", Encoding: "base64", Size: 3, NextOffset: 1}},
+		"ends in a character: base64":   {"a\xe2", mcptools.ReadInput{}, mcptools.ReadResult{Content: "YeI=", Encoding: "base64", Size: 2, EOF: true}},
 		"too large in JSON: base64":     {quotes, mcptools.ReadInput{}, mcptools.ReadResult{base64.StdEncoding.EncodeToString([]byte(quotes)), "base64", mcptools.MaxContent, true, 0}},
 		"a limit: also on a length":     {large, mcptools.ReadInput{Length: 5000, MaxOutputBytes: 2000}, mcptools.ReadResult{large[:2000], "utf8", mcptools.MaxContent, false, 2000}},
 		"a limit: counts escapes":       {quotes[:1500], mcptools.ReadInput{MaxOutputBytes: 2000}, mcptools.ReadResult{quotes[:1000], "utf8", 1500, false, 1000}},
@@ -97,9 +97,9 @@ func TestEditFile(t *testing.T) {
 	s := newSandbox(t)
 	s.sh(`printf 'one\n\377 two\naaa\none\n' > file; chmod 755 file; ln -s file link; printf 'a\r\nb' > dos; truncate -s 9M large`)
 	for want, in := range map[string]mcptools.EditInput{
-		"old_text does not occur in it: read":   {"file", "three", ""},
-		"first in line 1 and last in line 4":    {"file", "one", ""},
-		"first in line 3 and last in line 3":    {"file", "aa", ""},
+		"old_text does not occur in it: read":   {Path: "file", OldText: "three"},
+		"first in line 1 and last in line 4":    {Path: "file", OldText: "one"},
+		"first in line 3 and last in line 3":    {Path: "file", OldText: "aa"},
 		"old_text is empty":                     {"file", "", "a"},
 		`its lines end with \r\n`:               {"dos", "a\nb", ""},
 		"larger than 8 MiB":                     {"large", "a", ""},
@@ -197,7 +197,9 @@ func TestListFiles_TooMuch_TruncatedAtTheDeepestLevel(t *testing.T) {
 func TestRemoveFile(t *testing.T) {
 	s := newSandbox(t)
 	s.sh("mkdir -p empty full/a kept/a; touch file; ln -s kept link; mkfifo pipe full/pipe")
-	for _, in := range []mcptools.RemoveInput{{"empty", false}, {"file", false}, {"pipe", true}, {"full", true}, {"link/", true}} {
+	for _, in := range []mcptools.RemoveInput{
+		{Path: "empty"}, {Path: "file"}, {Path: "pipe", Recursive: true}, {Path: "full", Recursive: true}, {Path: "link/", Recursive: true},
+	} {
 		succeed[struct{}](s, "remove_file", in)
 	}
 	assert.Equal(t, ".\n./kept\n./kept/a\n", s.sh("find ."))

@@ -60,7 +60,7 @@ func mayMerge(s dirfd.State) bool { return s.Kind == dirfd.KindFile && s.Size <=
 // stageMerged stages the result of a merge. A preview keeps it in memory instead, as far as its diff could show it.
 func (w *stager) stageMerged(s *step, merged []byte, group int) error {
 	if !w.Preview {
-		return w.staged.Create(s.slotName(), bytes.NewReader(merged), dirfd.Access{s.After.Mode, group})
+		return w.staged.Create(s.slotName(), bytes.NewReader(merged), dirfd.Access{Mode: s.After.Mode, Group: group})
 	}
 	if w.DiffFor != "" && w.mergedBytes.Add(s.After.Size) <= diff.MaxPatch {
 		s.merged = merged

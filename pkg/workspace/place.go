@@ -32,11 +32,9 @@ func (p *promotion) place(ctx context.Context, planned *plan, resumed bool) erro
 		return nil
 	}
 	project, projectErr := p.openProject(planned)
-	defer project.Close()
 	staged, stagedErr := p.home.Open(newDir)
-	defer staged.Close()
 	was, wasErr := p.home.Open(wasDir)
-	defer was.Close()
+	defer dirfd.Close(project, staged, was)
 	if err := cmp.Or(projectErr, stagedErr, wasErr); err != nil {
 		return err
 	}

@@ -117,7 +117,7 @@ func (p *preparation) attempt(ctx context.Context, d draft, id string) error {
 	}
 	defer parent.Close()
 	from, missing := p.volume.Open(p.Content, p.CopyFrom)
-	defer from.Close()
+	defer dirfd.Close(from)
 	header := manifestfile.NewHeader(p.CopyFrom, from)
 	if p.KeepBase {
 		header.Texts = textsFile + id
@@ -131,7 +131,7 @@ func (p *preparation) attempt(ctx context.Context, d draft, id string) error {
 			return err
 		}
 		to, err := d.Ensure(draftFiles + id)
-		defer to.Close()
+		defer dirfd.Close(to)
 		if err != nil || missing != nil {
 			return cmp.Or(err, faults.Ignore(missing, unix.ENOENT)) // The first promotion creates the project.
 		}

@@ -156,9 +156,8 @@ func (p *promotion) storeProposal(ctx context.Context, planned *plan) error {
 		proposal.Proposed[s.Path] = &s.After
 	}
 	staged, stagedErr := p.home.Open(newDir)
-	defer staged.Close()
 	root, rootErr := p.home.Ensure(filesDir)
-	defer root.Close()
+	defer dirfd.Close(staged, root)
 	if err := cmp.Or(stagedErr, rootErr); err != nil {
 		return err
 	}

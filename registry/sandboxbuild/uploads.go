@@ -144,7 +144,7 @@ func (r *UploadREST) receiveWhileAllowed(w http.ResponseWriter, request *http.Re
 func (r *UploadREST) watchAccess(ctx context.Context, owner *omniav1alpha1.AgentRuntime) error {
 	for verified := r.claims.Clock.Now(); r.claims.Clock.Since(verified) < renewals.OutageGrace; {
 		if await.Timer(ctx, r.claims.Clock.After(accessInterval)) != nil {
-			return nil
+			return nil //nolint:nilerr // The upload has ended.
 		}
 		switch err := r.checkAccess(ctx, owner); {
 		case err == nil:

@@ -32,7 +32,7 @@ const prefix = "/registry/sandbox.omnia"
 
 // newFolder returns a folder for the embedded etcd. The path of t.TempDir is too long for etcd's socket.
 func newFolder(t *testing.T) string {
-	folder, err := os.MkdirTemp("", "etcd-")
+	folder, err := os.MkdirTemp("", "etcd-") //nolint:usetesting // see above
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, os.RemoveAll(folder)) })
 	return folder

@@ -1,14 +1,16 @@
 package podstate_test
 
 import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/internal/fixture"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/podstate"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
-	"github.com/stretchr/testify/assert"
-	corev1 "k8s.io/api/core/v1"
-	"testing"
-	"time"
 )
 
 func TestRestart_PromisesOnlyVolumesThatAreSureToSurvive(t *testing.T) {

@@ -1,8 +1,6 @@
 package servingcert
 
 import (
-	"github.com/moby/sys/atomicwriter"
-
 	"bytes"
 	"crypto/tls"
 	"errors"
@@ -11,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/moby/sys/atomicwriter"
 	corev1 "k8s.io/api/core/v1"
 )
 

@@ -41,7 +41,7 @@ func (p publisher) Start(ctx context.Context) error {
 			klog.FromContext(ctx).Error(err, "Publishing the issuer of session tokens", "configMap", ConfigMapName)
 		}
 		if await.Timer(ctx, time.After(pause)) != nil { // the machine's clock, as for the keys
-			return nil
+			return nil //nolint:nilerr // The server is stopping.
 		}
 	}
 }

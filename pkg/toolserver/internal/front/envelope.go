@@ -58,7 +58,7 @@ func newEventStream(w http.ResponseWriter, keepAlive time.Duration) *eventStream
 func (s *eventStream) start(pid int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.write(0, processapi.Response{processapi.Event{Start: &processapi.StartEvent{PID: pid}}})
+	s.write(0, processapi.Response{Event: processapi.Event{Start: &processapi.StartEvent{PID: pid}}})
 	s.timer = time.AfterFunc(flushDelay, s.tick)
 }
 
@@ -69,7 +69,7 @@ func (s *eventStream) tick() {
 		return
 	}
 	if s.flushing {
-		s.write(0, processapi.Response{processapi.Event{KeepAlive: &struct{}{}}})
+		s.write(0, processapi.Response{Event: processapi.Event{KeepAlive: &struct{}{}}})
 	}
 	s.flushing = true
 	s.flush()
@@ -78,7 +78,7 @@ func (s *eventStream) tick() {
 func (s *eventStream) send(event processapi.Event) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.write(0, processapi.Response{event})
+	s.write(0, processapi.Response{Event: event})
 	s.over = event.End != nil
 	if s.flushing && !s.over { // the end of the stream follows at once
 		s.flush()

@@ -53,6 +53,13 @@ func (d Dir) call(op, name string, syscall func() error) error {
 	return nil
 }
 
+// Close closes those of the directories that could be opened.
+func Close(dirs ...Dir) {
+	for _, d := range dirs {
+		d.Close()
+	}
+}
+
 func (d Dir) Close() {
 	if d != NoDir {
 		_ = unix.Close(d.fd) // Nothing is written through this descriptor.
