@@ -33,15 +33,15 @@ func TestReadFile(t *testing.T) {
 		"the middle: more follows":      {"abcd", mcptools.ReadInput{Offset: 1, Length: 2}, mcptools.ReadResult{Content: "bc", Encoding: "utf8", Size: 4, NextOffset: 3}},
 		"exactly to the end: eof":       {"abcd", mcptools.ReadInput{Offset: 2, Length: 2}, mcptools.ReadResult{Content: "cd", Encoding: "utf8", Size: 4, EOF: true}},
 		"past the end: empty":           {"abcd", mcptools.ReadInput{Offset: 9}, mcptools.ReadResult{Encoding: "utf8", Size: 4, EOF: true}},
-		"large: the first MiB":          {large + "y", mcptools.ReadInput{}, mcptools.ReadResult{large, "utf8", mcptools.MaxContent + 1, false, mcptools.MaxContent}},
+		"large: the first MiB":          {large + "y", mcptools.ReadInput{}, mcptools.ReadResult{Content: large, Encoding: "utf8", Size: mcptools.MaxContent + 1, NextOffset: mcptools.MaxContent}},
 		"a zero byte: base64":           {"\x00", mcptools.ReadInput{}, mcptools.ReadResult{Content: "AA==", Encoding: "base64", Size: 1, EOF: true}},
 		"cut in a character: before it": {"a€b", mcptools.ReadInput{Length: 2}, mcptools.ReadResult{Content: "a", Encoding: "utf8", Size: 5, NextOffset: 1}},
 		"less than a character: base64": {"€", mcptools.ReadInput{Length: 1}, mcptools.ReadResult{Content: "4g==", Encoding: "base64", Size: 3, NextOffset: 1}},
 		"ends in a character: base64":   {"a\xe2", mcptools.ReadInput{}, mcptools.ReadResult{Content: "YeI=", Encoding: "base64", Size: 2, EOF: true}},
-		"too large in JSON: base64":     {quotes, mcptools.ReadInput{}, mcptools.ReadResult{base64.StdEncoding.EncodeToString([]byte(quotes)), "base64", mcptools.MaxContent, true, 0}},
-		"a limit: also on a length":     {large, mcptools.ReadInput{Length: 5000, MaxOutputBytes: 2000}, mcptools.ReadResult{large[:2000], "utf8", mcptools.MaxContent, false, 2000}},
-		"a limit: counts escapes":       {quotes[:1500], mcptools.ReadInput{MaxOutputBytes: 2000}, mcptools.ReadResult{quotes[:1000], "utf8", 1500, false, 1000}},
-		"a limit: counts base64":        {strings.Repeat("\x00", 2000), mcptools.ReadInput{MaxOutputBytes: 2000}, mcptools.ReadResult{strings.Repeat("A", 2000), "base64", 2000, false, 1500}},
+		"too large in JSON: base64":     {quotes, mcptools.ReadInput{}, mcptools.ReadResult{Content: base64.StdEncoding.EncodeToString([]byte(quotes)), Encoding: "base64", Size: mcptools.MaxContent, EOF: true}},
+		"a limit: also on a length":     {large, mcptools.ReadInput{Length: 5000, MaxOutputBytes: 2000}, mcptools.ReadResult{Content: large[:2000], Encoding: "utf8", Size: mcptools.MaxContent, NextOffset: 2000}},
+		"a limit: counts escapes":       {quotes[:1500], mcptools.ReadInput{MaxOutputBytes: 2000}, mcptools.ReadResult{Content: quotes[:1000], Encoding: "utf8", Size: 1500, NextOffset: 1000}},
+		"a limit: counts base64":        {strings.Repeat("\x00", 2000), mcptools.ReadInput{MaxOutputBytes: 2000}, mcptools.ReadResult{Content: strings.Repeat("A", 2000), Encoding: "base64", Size: 2000, NextOffset: 1500}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tt.in.Path = filepath.Join(t.TempDir(), "outside")
@@ -100,14 +100,14 @@ func TestEditFile(t *testing.T) {
 		"old_text does not occur in it: read":   {Path: "file", OldText: "three"},
 		"first in line 1 and last in line 4":    {Path: "file", OldText: "one"},
 		"first in line 3 and last in line 3":    {Path: "file", OldText: "aa"},
-		"old_text is empty":                     {"file", "", "a"},
-		`its lines end with \r\n`:               {"dos", "a\nb", ""},
-		"larger than 8 MiB":                     {"large", "a", ""},
-		"no such file or directory: list_files": {"none", "a", ""},
+		"old_text is empty":                     {Path: "file", NewText: "a"},
+		`its lines end with \r\n`:               {Path: "dos", OldText: "a\nb"},
+		"larger than 8 MiB":                     {Path: "large", OldText: "a"},
+		"no such file or directory: list_files": {Path: "none", OldText: "a"},
 	} {
 		assert.Contains(t, s.refusal("edit_file", in), want)
 	}
-	assert.Equal(t, mcptools.EditResult{Line: 2, Size: 12}, succeed[mcptools.EditResult](s, "edit_file", mcptools.EditInput{"link", " two\naaa", "$1"}))
+	assert.Equal(t, mcptools.EditResult{Line: 2, Size: 12}, succeed[mcptools.EditResult](s, "edit_file", mcptools.EditInput{Path: "link", OldText: " two\naaa", NewText: "$1"}))
 	content, err := os.ReadFile(filepath.Join(s.files.Workdir, "file"))
 	require.NoError(t, err)
 	assert.Equal(t, "one\n\xff$1\none\n", string(content))
@@ -119,7 +119,7 @@ func TestEditFile_ManyAtOnce_NoneIsLost(t *testing.T) {
 	s.sh("seq -f '<%g>' 20 > file")
 	var edits sync.WaitGroup
 	for i := range 20 {
-		edits.Go(func() { s.call("edit_file", mcptools.EditInput{"file", fmt.Sprintf("<%d>\n", i+1), ""}) })
+		edits.Go(func() { s.call("edit_file", mcptools.EditInput{Path: "file", OldText: fmt.Sprintf("<%d>\n", i+1)}) })
 	}
 	waittest.Call(t, edits.Wait)
 	assert.Empty(t, s.sh("cat file"))

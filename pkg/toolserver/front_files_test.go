@@ -231,6 +231,6 @@ func TestSlowTransfers_HoldUpNoOtherCall_AndShowNoHalfFile(t *testing.T) {
 	}, patience, tick)
 	assert.Equal(t, "old\n", s.mustFileCall("GET /files?path=file", ""))
 	s.mustFileCall("POST /files?path=file", "written")
-	succeed[mcptools.EditResult](s, "edit_file", mcptools.EditInput{"file", "written", "edited"})
+	succeed[mcptools.EditResult](s, "edit_file", mcptools.EditInput{Path: "file", OldText: "written", NewText: "edited"})
 	assert.Equal(t, "edited", s.mustFileCall("GET /files?path=file", ""))
 }

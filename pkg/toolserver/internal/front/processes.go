@@ -109,7 +109,7 @@ func (f *Front) follow(ctx context.Context, header http.Header, stream *connect.
 	p *process.Job, reader *process.Reader, first ...processapi.Event) error {
 	ctx, cancel := f.whileServing(ctx)
 	defer cancel(nil)
-	send := func(event processapi.Event) error { return stream.Send(&processapi.Response{event}) }
+	send := func(event processapi.Event) error { return stream.Send(&processapi.Response{Event: event}) }
 	for _, event := range first {
 		if err := send(event); err != nil {
 			return err
