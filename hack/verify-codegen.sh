@@ -9,7 +9,7 @@ trap 'rm -rf "$copy"' EXIT
 cd "$root"
 GOWORK=off go mod download k8s.io/api k8s.io/apimachinery # first, so that their files are older than the copy
 generated=(apis generated hack/openapi-violations.list manifests/omnia-crds)
-cp -r go.mod go.sum apis generated hack manifests "$copy/"
+cp -r go.mod go.sum apis generated hack internal manifests "$copy/"
 mkdir -p "$copy/bin"
 "$copy/hack/update-codegen.sh" >"$copy/log" 2>&1 || { cat "$copy/log"; exit 1; }
 mapfile -t dependencies < <(go list -m -f '{{.Dir}}' k8s.io/api k8s.io/apimachinery)
