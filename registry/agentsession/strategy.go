@@ -117,7 +117,7 @@ func beginStatusUpdate(ctx context.Context, obj, _ runtime.Object, _ *metav1.Upd
 	return func(context.Context, bool) {}, nil
 }
 
-// selectable gives the fields for selectors, besides the name and the namespace.
+// selectable returns the fields for selectors, besides the name and the namespace.
 func selectable(s *sandbox.AgentSession) fields.Set {
 	return fields.Set{
 		"spec.agentRef.name":    s.Spec.AgentRef.Name,

@@ -114,7 +114,7 @@ func onlyByServer(name, why string) error {
 	return apierrors.NewForbidden(sandbox.Resource("sandboxes"), name, errors.New(why))
 }
 
-// selectable gives the fields for selectors, besides the name and the namespace.
+// selectable returns the fields for selectors, besides the name and the namespace.
 func selectable(box *sandbox.Sandbox) fields.Set {
 	return fields.Set{
 		"spec.agentRuntimeRef.name": runtimeName(box),

@@ -167,7 +167,7 @@ func keepProvenance(conditions, stored []metav1.Condition) []metav1.Condition {
 	return slices.DeleteFunc(conditions, isProvenance)
 }
 
-// selectable gives the fields for selectors, besides the name and the namespace.
+// selectable returns the fields for selectors, besides the name and the namespace.
 func selectable(claim *sandbox.SandboxClaim) fields.Set {
 	return fields.Set{
 		"spec.agentRuntimeRef.name": callers.RuntimeOf(claim),

@@ -124,8 +124,8 @@ var columns = []metav1.TableColumnDefinition{
 	{Name: "All-Users", Type: "boolean", Priority: 1, Description: "Whether it opens sandboxes that are signed in as any user."},
 }
 
-func cells(item runtime.Object, age string) []any {
-	key, expires := item.(*sandbox.SandboxKey), "<never>"
+func cells(key *sandbox.SandboxKey, age string) []any {
+	expires := "<never>"
 	if at := key.Spec.ExpiresAt; at != nil {
 		expires = at.UTC().Format(time.RFC3339)
 	}

@@ -48,7 +48,7 @@ func (strategy) ValidateUpdate(_ context.Context, obj, old runtime.Object) field
 
 func (strategy) AllowUnconditionalUpdate(context.Context) bool { return true }
 
-// selectable gives the fields for selectors, besides the name and the namespace.
+// selectable returns the fields for selectors, besides the name and the namespace.
 func selectable(pool *sandbox.SandboxPool) fields.Set {
 	return fields.Set{"spec.agentRuntimeRef.name": pool.Spec.AgentRuntimeRef.Name, "spec.sandbox": pool.Spec.Sandbox}
 }

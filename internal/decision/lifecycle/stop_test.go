@@ -16,7 +16,8 @@ func usedAtStart(start time.Time) (*v1alpha1.SandboxClaim, SuspensionPolicy) {
 	at := &metav1.MicroTime{Time: start}
 	s := &v1alpha1.Sandbox{Status: v1alpha1.SandboxStatus{ReadyAt: at}}
 	s.Spec.Class.Filesystem = &v1alpha1.Filesystem{Workspace: &v1alpha1.WorkspaceMount{}}
-	return &v1alpha1.SandboxClaim{Status: v1alpha1.SandboxClaimStatus{Phase: v1alpha1.PhaseBound, BoundAt: at, LastUsedAt: at}}, SuspensionPolicy{Sandbox: s}
+	status := v1alpha1.SandboxClaimStatus{Phase: v1alpha1.PhaseBound, BoundAt: at, LastUsedAt: at}
+	return &v1alpha1.SandboxClaim{Status: status}, SuspensionPolicy{Sandbox: s}
 }
 
 func TestKeepUntil_PostponesIdleness_AndEndAtWins(t *testing.T) {

@@ -30,12 +30,12 @@ import (
 // when they are idle, because nobody could be told of a refusal.
 const MaxSuspended = 1000
 
-// IsSuspended says whether a claim's sandbox is suspended, or about to be, and nobody has asked for it since.
+// IsSuspended reports whether a claim's sandbox is suspended, or about to be, and nobody has asked for it since.
 func IsSuspended(claim *v1alpha1.SandboxClaim) bool {
 	return isPendingFor(claim, v1alpha1.ReasonSuspended)
 }
 
-// Resuming says whether a claim that was suspended was acquired, and nothing is decided about its capacity yet.
+// Resuming reports whether a suspended claim was acquired, and nothing has been decided about its capacity yet.
 func Resuming(claim *v1alpha1.SandboxClaim) bool { return isPendingFor(claim, v1alpha1.ReasonResuming) }
 
 // WantsNoPod says whether a claim's Sandbox must be suspended.
@@ -52,12 +52,12 @@ func AskedAt(claim *v1alpha1.SandboxClaim) time.Time {
 	return ptr.Deref(cmp.Or(claim.Status.WokenAt, claim.Status.QueuedAt), metav1.MicroTime{}).Time
 }
 
-// WaitsToWake says whether a claim that was suspended was acquired, and has no capacity yet.
+// WaitsToWake reports whether a suspended claim was acquired, and has no capacity yet.
 func WaitsToWake(claim *v1alpha1.SandboxClaim) bool {
 	return Resuming(claim) || WaitsForCapacity(claim) && WasWoken(claim)
 }
 
-// Wake marks a claim as asked for if it is suspended, and says whether it did.
+// Wake marks a suspended claim as resuming. It reports whether the claim was suspended.
 func Wake(claim *v1alpha1.SandboxClaim, now time.Time) bool {
 	if !IsSuspended(claim) {
 		return false
@@ -76,7 +76,8 @@ func SuspendedVerdict(why string) Verdict {
 	return Pending(v1alpha1.ReasonSuspended, "the sandbox is suspended, and the next acquire resumes it with its files: "+why)
 }
 
-// Follows says whether a claim's status is copied from its Sandbox. From its suspension until it has capacity again, it is not.
+// Follows reports whether a claim's status is copied from its Sandbox. It is not copied from the claim's suspension
+// until the claim has capacity again.
 func Follows(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) bool {
 	return !maySuspend(s) || !WantsNoPod(claim) && !s.Suspends()
 }

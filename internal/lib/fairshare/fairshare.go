@@ -3,8 +3,8 @@ package fairshare
 
 import "sync"
 
-// Limit is a number of slots. A holder gets one more only while more are free than it holds. So one holder gets half of them at most, and only a
-// holder who has none can take the last one.
+// Limit is a number of slots. A holder gets another slot only while more are free than it holds. One holder therefore
+// gets at most half of the slots, and only a holder that has none can take the last.
 type Limit[Holder comparable] struct {
 	slots int
 	// guaranteed is how many a holder gets even if none are free.
@@ -26,7 +26,7 @@ func NewWithGuarantee[Holder comparable](slots, guaranteed int) *Limit[Holder] {
 	return &Limit[Holder]{slots: slots, guaranteed: guaranteed, by: map[Holder]int{}}
 }
 
-// Take takes a slot, and says whether there was one for this holder.
+// Take takes a slot, and reports whether there was one for this holder.
 func (l *Limit[Holder]) Take(holder Holder) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -52,8 +52,9 @@ func duration(lease *v1alpha1.WaitLease) time.Duration {
 	return time.Duration(lease.DurationSeconds) * time.Second
 }
 
-// Withdraw says whether a claim is to be deleted, or suspended again, because nobody waits for it any longer. If not, it gives after how long to ask again; zero means
-// that nothing will change. seen is when the caller first saw the current lease: its renewTime is by the clock of another replica.
+// Withdraw reports whether a claim must be deleted, or suspended again, because nobody waits for it any longer. If not,
+// it returns when to ask again; zero means that nothing will change. seen is when the caller first saw the current
+// lease, whose renewTime comes from the clock of another replica.
 func Withdraw(claim *v1alpha1.SandboxClaim, seen, now time.Time) (due bool, after time.Duration) {
 	if claim.Status.Wait == nil || !Withdrawable(claim) && !lifecycle.WaitsToWake(claim) {
 		return false, 0

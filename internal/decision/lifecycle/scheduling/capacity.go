@@ -22,8 +22,9 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/task"
 )
 
-// Capacity decides which claims of an AgentRuntime get a sandbox, and which Sandboxes are kept free. Each Sandbox counts against the runtime's
-// maxConcurrent, free or bound, from its creation until its pod is gone, but not while it is at rest. Capacity does not change the objects.
+// Capacity decides which claims of an AgentRuntime get a sandbox, and which Sandboxes are kept free. Each Sandbox
+// counts against the runtime's maxConcurrent, free or bound, from its creation until its pod is gone, but not while it
+// is at rest. Capacity does not change the objects.
 type Capacity struct {
 	Runtime   *omniav1alpha1.AgentRuntime // nil if there is none
 	Claims    []*v1alpha1.SandboxClaim    // all claims of the runtime that are not in Settled
@@ -95,8 +96,8 @@ func (p Capacity) Unbound() []*v1alpha1.SandboxClaim {
 	return out
 }
 
-// maxUnremoved is how many ended Sandboxes of a runtime may wait for the removal of their directories without taking capacity. Where nothing can
-// be removed, they would otherwise fill the store that all runtimes share.
+// maxUnremoved is how many ended Sandboxes of a runtime may wait for the removal of their directories without taking
+// capacity. Where nothing can be removed, they would otherwise fill the store that all runtimes share.
 const maxUnremoved = 1000
 
 // MaxWaiting is how many claims of a runtime may wait for capacity. Each costs memory and storage that all runtimes share.
@@ -162,7 +163,9 @@ func (p Capacity) Decide() Decision {
 		if lifecycle.Admitted(claim) || bound[claim.UID] != nil {
 			session.Add(claim)
 		}
-		if s := bound[claim.UID]; s == nil || !lifecycle.Admitted(claim) || s.Name != claim.Status.SandboxName || needsCapacity(claim, s) {
+		s := bound[claim.UID]
+		hasSandbox := s != nil && lifecycle.Admitted(claim) && s.Name == claim.Status.SandboxName
+		if !hasSandbox || needsCapacity(claim, s) {
 			waiting = append(waiting, claim)
 		}
 	}
@@ -365,8 +368,8 @@ func ClaimsAhead(queued *v1alpha1.SandboxClaim, ofRuntime []*v1alpha1.SandboxCla
 	return count
 }
 
-// comesBefore orders claims for admission: first those that were admitted before, then the oldest. One that wakes has given up its capacity, and
-// counts as new.
+// comesBefore orders claims for admission: first those that were admitted before, then the oldest. A resuming claim has
+// given up its capacity, and counts as new.
 func comesBefore(a, b *v1alpha1.SandboxClaim) int {
 	if first := lifecycle.Admitted(a) && !lifecycle.WasWoken(a); first != (lifecycle.Admitted(b) && !lifecycle.WasWoken(b)) {
 		if first {

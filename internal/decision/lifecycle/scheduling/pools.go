@@ -140,8 +140,8 @@ func (p Capacity) maybeUsed(s *v1alpha1.Sandbox) bool {
 	return s.CreationTimestamp.Time.Before(p.StoreSince)
 }
 
-// planPools decides about all pools of the runtime. available is how many Sandboxes may be created now, and availableSoon how many once those that are
-// being deleted have gone.
+// planPools decides about all pools of the runtime. available is how many Sandboxes may be created now, and
+// availableSoon is how many may be created once the Sandboxes that are being deleted have gone.
 func (p Capacity) planPools(free *freeList, available, availableSoon int) []PoolPlan {
 	pools := slices.Clone(p.Pools)
 	slices.SortFunc(pools, func(a, b Pool) int {
@@ -226,7 +226,8 @@ func (p Capacity) planPool(pool Pool, free []*v1alpha1.Sandbox, available, limit
 		plan.recheckAfter(wait)
 	}
 	plan.Create = min(create, max(available, 0))
-	// An outdated Sandbox stays until its successor is Ready, so that a change of the class can be taken back, but not if it takes the successor's capacity.
+	// An outdated Sandbox stays until its successor is Ready, so that a change of the class can be taken back. It goes
+	// sooner if the successor needs its capacity.
 	spare := min(max(size-len(has.ready)-(create-plan.Create), 0), len(has.outdated))
 	plan.Delete = append(plan.Delete, has.outdated[spare:]...)
 	for _, s := range has.starting {

@@ -19,7 +19,7 @@ func (p Capacity) wake(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox, free *
 	return Placement{Claim: claim, Verdict: lifecycle.Creating(), Sandbox: s, Wake: true}
 }
 
-// needsCapacity says whether a claim needs capacity for the Sandbox that it has.
+// needsCapacity reports whether a claim needs capacity for the Sandbox that it has.
 func needsCapacity(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) bool {
 	return s.AtRest() && s.DeletionTimestamp == nil && !lifecycle.IsSuspended(claim)
 }
