@@ -25,6 +25,9 @@ import (
 
 const defaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
+// pipVariable lets Debian's pip install outside a virtual environment. The system that it protects is disposable here.
+const pipVariable = "PIP_BREAK_SYSTEM_PACKAGES"
+
 // userBinFolders are where pip and npm, Go, and cargo install programs for a user.
 var userBinFolders = []string{".local/bin", "go/bin", ".cargo/bin"}
 
@@ -45,8 +48,12 @@ func NewRunner(workdir string, ofClaim, ofE2B *Variables) *process.Runner {
 	env := commandEnvironment(workdir)
 	files := &filesystem.Files{Workdir: workdir, Home: env.Get("HOME")}
 	runner := &process.Runner{Files: files, Env: env, Variables: addedVariables(env, ofClaim, ofE2B)}
-	if os.Getuid() != 0 {
-		runner.Defaults = npmPrefixIn(files.Home)
+	runner.Defaults = func(env process.Environment) process.Environment {
+		defaults := temporaryFolderIn("/tmp", env)
+		if os.Getuid() != 0 {
+			defaults = append(defaults, npmPrefixIn(files.Home)(env)...)
+		}
+		return defaults
 	}
 	return runner
 }
@@ -97,7 +104,8 @@ func (a account) complete(env process.Environment) process.Environment {
 	}
 	env.Set("PATH", strings.Join(path, ":"))
 	env.SetDefault("PYTHONUNBUFFERED", "1") // otherwise Python holds back what it prints to a pipe, and a kill loses it
-	if a.capable {                          // git must not run the hooks of other users as root
+	env.SetDefault(pipVariable, "1")
+	if a.capable { // git must not run the hooks of other users as root
 		return env
 	}
 	trustRepositories(&env)
@@ -107,9 +115,7 @@ func (a account) complete(env process.Environment) process.Environment {
 			env.SetDefault("APT_CONFIG", a.aptSettings)
 		}
 		env.SetDefault("TAR_OPTIONS", "--no-same-owner")
-		return env
 	}
-	env.SetDefault("PIP_BREAK_SYSTEM_PACKAGES", "1") // Debian's pip refuses even --user, although this user can change nothing else
 	return env
 }
 

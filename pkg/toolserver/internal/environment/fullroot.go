@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"log"
 	"os"
 	"path/filepath"
@@ -64,6 +62,9 @@ func (o Config) prepareFullRoot() (*fullRoot, error) {
 	if err := makeTemporaryFolder("/tmp"); err != nil {
 		return nil, err
 	}
+	if !o.Evaluations { // Docker leaves it as the image has it
+		makeSticky("/tmp")
+	}
 	user, removeUser, err := ImageUsers.EnsureReversibly(o.User, o.UID)
 	if err != nil {
 		return nil, err
@@ -93,6 +94,9 @@ func (o Config) prepareFullRoot() (*fullRoot, error) {
 	if settings.TransparentNetwork {
 		kept = append(kept, nmapVariable)
 	}
+	if !o.Evaluations {
+		kept = append(kept, pipVariable)
+	}
 	if o.Sudo {
 		who := fmt.Sprint("#", user.UID) // with a number, # does not begin a comment
 		if removeUser != nil {           // a template may have given that number to another user
@@ -114,17 +118,6 @@ func withholdInheritedFiles() {
 			syscall.CloseOnExec(fd)
 		}
 	}
-}
-
-func makeTemporaryFolder(path string) error {
-	err := os.Mkdir(path, 0o700)
-	if errors.Is(err, fs.ErrExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	return os.Chmod(path, fs.ModePerm|fs.ModeSticky)
 }
 
 // chosenHome returns HOME, unless that is only what a container runtime sets for root.
