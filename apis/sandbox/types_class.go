@@ -50,9 +50,9 @@ type SandboxClassSpec struct {
 	Args               []string
 	Env                []EnvVar
 	FullRoot           bool
-	Snapshots          bool
+	Snapshots          *bool
 	Evaluations        bool
-	TransparentNetwork bool
+	TransparentNetwork *bool
 	AllowedSettings    *AllowedSettings
 	User               *ClassUser
 	UserNamespace      UserNamespaceMode
@@ -142,8 +142,8 @@ type ToolServer struct {
 	DefaultTimeoutSeconds int32
 	PublicPreviews        bool
 	PreviewAddress        PreviewAddress
-	RemoveStaleLocks      bool
-	GitBaseline           bool
+	RemoveStaleLocks      *bool
+	GitBaseline           *bool
 }
 
 type PreviewAddress string

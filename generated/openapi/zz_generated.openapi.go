@@ -2999,7 +2999,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 					},
 					"snapshots": {
 						SchemaProps: spec.SchemaProps{
-							Description: "snapshots lets callers take snapshots of a sandbox, fork it, and start one from a snapshot. The snapshot store may then connect to the tool server. It requires toolServer, and rules out filesystem.workspace.",
+							Description: "snapshots lets callers take snapshots of a sandbox, fork it, and start one from a snapshot. The snapshot store may then connect to the tool server. It requires toolServer, and rules out filesystem.workspace. Defaults to true in every class that can have it.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -3013,7 +3013,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 					},
 					"transparentNetwork": {
 						SchemaProps: spec.SchemaProps{
-							Description: "transparentNetwork lets programs reach the allowed hosts without proxy variables: the tool server is their name server, on port 53 of 127.0.0.11. With fullRoot, the system's certificate store trusts the egress proxy. It requires toolServer. A sandbox keeps the variables if it has a runtimeClassName without fullRoot.",
+							Description: "transparentNetwork lets programs reach the allowed hosts without proxy variables: the tool server is their name server, on port 53 of 127.0.0.11. With fullRoot, the system's certificate store trusts the egress proxy. It requires toolServer, and then defaults to true. A sandbox keeps the variables if it has a runtimeClassName without fullRoot.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -3046,7 +3046,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ClusterSandboxClassSpec(ref co
 					},
 					"hostname": {
 						SchemaProps: spec.SchemaProps{
-							Description: "hostname is the host name of all the class's pods, a DNS label. Defaults to each pod's name, which changes at a resume. Programs such as Chromium refuse files that they have locked under another name. With transparentNetwork, a member of a group has its own name instead.",
+							Description: "hostname is the host name of all the class's pods, a DNS label. With toolServer it defaults to sandbox, because programs such as Chromium refuse files that they have locked under another name. A sandbox that can write to shared storage gets its pod's name by default, so that it does not mistake another's locks for its own. With transparentNetwork, a member of a group always has its own name.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -7548,7 +7548,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 	return common.OpenAPIDefinition{
 		Schema: spec.Schema{
 			SchemaProps: spec.SchemaProps{
-				Description: "SandboxClassSpec defines how to run a sandbox's image. Unless toolServer is set, the image decides which tools and protocols its ports serve.",
+				Description: "SandboxClassSpec defines how to run a sandbox's image. Unless toolServer is set, the image decides which tools and protocols its ports serve. The defaults that depend on toolServer are not stored in a class: they are written to each new Sandbox's copy of it.",
 				Type:        []string{"object"},
 				Properties: map[string]spec.Schema{
 					"image": {
@@ -7634,7 +7634,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 					},
 					"snapshots": {
 						SchemaProps: spec.SchemaProps{
-							Description: "snapshots lets callers take snapshots of a sandbox, fork it, and start one from a snapshot. The snapshot store may then connect to the tool server. It requires toolServer, and rules out filesystem.workspace.",
+							Description: "snapshots lets callers take snapshots of a sandbox, fork it, and start one from a snapshot. The snapshot store may then connect to the tool server. It requires toolServer, and rules out filesystem.workspace. Defaults to true in every class that can have it.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -7648,7 +7648,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 					},
 					"transparentNetwork": {
 						SchemaProps: spec.SchemaProps{
-							Description: "transparentNetwork lets programs reach the allowed hosts without proxy variables: the tool server is their name server, on port 53 of 127.0.0.11. With fullRoot, the system's certificate store trusts the egress proxy. It requires toolServer. A sandbox keeps the variables if it has a runtimeClassName without fullRoot.",
+							Description: "transparentNetwork lets programs reach the allowed hosts without proxy variables: the tool server is their name server, on port 53 of 127.0.0.11. With fullRoot, the system's certificate store trusts the egress proxy. It requires toolServer, and then defaults to true. A sandbox keeps the variables if it has a runtimeClassName without fullRoot.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
@@ -7681,7 +7681,7 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_SandboxClassSpec(ref common.Re
 					},
 					"hostname": {
 						SchemaProps: spec.SchemaProps{
-							Description: "hostname is the host name of all the class's pods, a DNS label. Defaults to each pod's name, which changes at a resume. Programs such as Chromium refuse files that they have locked under another name. With transparentNetwork, a member of a group has its own name instead.",
+							Description: "hostname is the host name of all the class's pods, a DNS label. With toolServer it defaults to sandbox, because programs such as Chromium refuse files that they have locked under another name. A sandbox that can write to shared storage gets its pod's name by default, so that it does not mistake another's locks for its own. With transparentNetwork, a member of a group always has its own name.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
@@ -12803,21 +12803,21 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ToolServer(ref common.Referenc
 					},
 					"shell": {
 						SchemaProps: spec.SchemaProps{
-							Description: "shell is the name or absolute path of the shell that runs command lines, such as bash (at most 256 characters). If it is unset or missing from the image, /bin/sh is used.",
+							Description: "shell is the name or absolute path of the shell that runs command lines (at most 256 characters). Defaults to bash. If the image lacks it, /bin/sh is used.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"maxOutputBytes": {
 						SchemaProps: spec.SchemaProps{
-							Description: "maxOutputBytes limits the output in one result, unless the call sets its own limit (1024 to 1048576). If a command prints more, its result has the beginning and the end, and the path of a file with the full output. If unset, a result has the last MiB of each stream, and no file is written.",
+							Description: "maxOutputBytes limits the output in one result, unless the call sets its own limit (1024 to 1048576). If a command prints more, its result has the beginning and the end, and the path of a file with the full output. Defaults to 32768.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
 					},
 					"defaultTimeoutSeconds": {
 						SchemaProps: spec.SchemaProps{
-							Description: "defaultTimeoutSeconds is how long a command may run if its MCP call sets no timeout (1 to 3600). Defaults to 60. Many MCP clients give up after 60 seconds, so a smaller value lets them receive the output.",
+							Description: "defaultTimeoutSeconds is how long a command may run if its MCP call sets no timeout (1 to 3600). Defaults to 50, because many MCP clients give up after 60 seconds, and would not receive the output.",
 							Type:        []string{"integer"},
 							Format:      "int32",
 						},
@@ -12831,21 +12831,21 @@ func schema_omnia_sandboxes_apis_sandbox_v1alpha1_ToolServer(ref common.Referenc
 					},
 					"previewAddress": {
 						SchemaProps: spec.SchemaProps{
-							Description: "previewAddress is the address that a web application sees in the requests of a preview: Localhost or Forwarded. Defaults to Forwarded.",
+							Description: "previewAddress is the address that a web application sees in the requests of a preview: Localhost or Forwarded. Defaults to Localhost.",
 							Type:        []string{"string"},
 							Format:      "",
 						},
 					},
 					"removeStaleLocks": {
 						SchemaProps: spec.SchemaProps{
-							Description: "removeStaleLocks removes the pid files below /run, and the locks of X servers in /tmp, whenever a snapshot has been restored. Servers then start as they do after a reboot.",
+							Description: "removeStaleLocks removes the pid files below /run, and the locks of X servers in /tmp, whenever a snapshot has been restored. Servers then start as they do after a reboot. Defaults to true.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},
 					},
 					"gitBaseline": {
 						SchemaProps: spec.SchemaProps{
-							Description: "gitBaseline turns a sandbox's copy of a project into a new git repository, so that git status and git diff show the agent's changes. It has no effect if the image lacks git, or the project has a .git.",
+							Description: "gitBaseline turns a sandbox's copy of a project into a new git repository, so that git status and git diff show the agent's changes. It has no effect if the image lacks git, or the project has a .git. Defaults to true.",
 							Type:        []string{"boolean"},
 							Format:      "",
 						},

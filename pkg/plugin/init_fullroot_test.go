@@ -303,7 +303,7 @@ func TestInit_ImpliedOptions_AreOnlyForNewClasses(t *testing.T) {
 	assert.True(t, printedClass(t, "--project shop").Spec.ToolServer.GitBaseline)
 
 	w := newWorld(t)
-	existing := v1alpha1.SandboxClassSpec{Snapshots: true, Hostname: "own"}
+	existing := v1alpha1.SandboxClassSpec{Snapshots: new(true), Hostname: "own"}
 	w.others = append(w.others, &v1alpha1.SandboxClass{ObjectMeta: named("my-agent-shell"), Spec: existing})
 	_, said := w.run("init --snapshots")
 	assert.Contains(t, said, `hostname: "own"`)

@@ -167,7 +167,7 @@ func TestInit_Snapshots_ConvertsNoClass(t *testing.T) {
 	for _, hasSnapshots := range []bool{false, true} {
 		w := newWorld(t)
 		class := &v1alpha1.SandboxClass{ObjectMeta: named("my-agent-shell")}
-		class.Spec.Snapshots = hasSnapshots
+		class.Spec.Snapshots = new(hasSnapshots)
 		w.others = append(w.others, class)
 		code, said := w.run("init --snapshots --apply")
 		assert.Equal(t, hasSnapshots, code == 0, said)

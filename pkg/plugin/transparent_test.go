@@ -14,7 +14,7 @@ import (
 func TestInit_TransparentNetwork_IsOptIn_AndLeavesExistingObjectsAsTheyAre(t *testing.T) {
 	class := func(transparent bool) client.Object {
 		spec := printedClass(t, "--evaluations --no-network").Spec
-		spec.TransparentNetwork = transparent
+		spec.TransparentNetwork = new(transparent)
 		return &v1alpha1.SandboxClass{ObjectMeta: named("my-agent-shell"), Spec: spec}
 	}
 	opaque := &v1alpha1.Connection{ObjectMeta: named("my-agent-internet")}

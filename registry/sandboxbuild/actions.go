@@ -51,13 +51,13 @@ func (a actions) authorizeBuilds(ctx context.Context, name string) (*omniav1alph
 			continue
 		}
 		class, _, err := a.classes(ctx, owner.Namespace, sandboxspec.ClassOf(declared), txn.FromStore)
-		if err != nil || class != nil && class.Snapshots {
+		if err != nil || class != nil && sandboxspec.WithDefaults(class).HasSnapshots() {
 			return owner, err
 		}
 	}
 	return nil, refusal.New(v1alpha1.StatusReasonSnapshotsUnavailable, "",
 		"no class of AgentRuntime %s/%s has snapshots, "+
-			"which a build needs: set snapshots to true, as kubectl sandbox init --snapshots does",
+			"which a build needs: turn them on with kubectl sandbox init --snapshots --apply",
 		owner.Namespace, owner.Name)
 }
 

@@ -84,7 +84,7 @@ func (r *ProgressREST) logOf(ctx context.Context, build *v1alpha1.SandboxBuild, 
 		return build.Status.Log
 	}
 	s, addresses, err := sandboxclaim.PodAddresses(ctx, r.pods, claim)
-	if err != nil || !s.Spec.Class.Snapshots {
+	if err != nil || !s.Spec.Class.HasSnapshots() {
 		return build.Status.Log
 	}
 	port, _ := s.Spec.Class.ToolPort() // snapshots need a tool server

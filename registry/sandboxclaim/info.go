@@ -33,7 +33,7 @@ func InfoOf(claim *v1alpha1.SandboxClaim, s *v1alpha1.Sandbox) *v1alpha1.Sandbox
 		info.Image = class.Image
 	}
 	info.FullRoot = class.FullRoot
-	info.Snapshots = class.Snapshots
+	info.Snapshots = class.HasSnapshots()
 	info.User = class.UserName()
 	info.Volumes = datavolumes.Mounts(class)
 	if class.ToolServer != nil {

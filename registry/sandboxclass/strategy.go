@@ -7,6 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/apiserver/pkg/registry/rest"
+	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -62,7 +63,7 @@ func (strategy) WarningsOnCreate(_ context.Context, obj runtime.Object) []string
 	if class.RuntimeClassName == nil && spec.GPUs != nil && spec.GPUs.RuntimeClassName != "" {
 		class.RuntimeClassName = &spec.GPUs.RuntimeClassName
 	}
-	if class.TransparentNetwork == class.HasTransparentNetwork() {
+	if ptr.Deref(class.TransparentNetwork, false) == class.HasTransparentNetwork() {
 		return nil
 	}
 	return []string{"spec.transparentNetwork has no effect on a pod with a RuntimeClass, which needs fullRoot to run " +

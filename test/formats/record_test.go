@@ -128,7 +128,7 @@ func (w *world) createUnusedObjects() {
 	class.Spec.UserNamespace = v1alpha1.UserNamespaceAlways
 	class.Spec.WorkingDir = "/testbed"
 	class.Spec.ToolServer = &v1alpha1.ToolServer{Shell: "bash", MaxOutputBytes: 32768, DefaultTimeoutSeconds: 50}
-	class.Spec.ToolServer.RemoveStaleLocks = true
+	class.Spec.ToolServer.RemoveStaleLocks = new(true)
 	class.Spec.Hostname = "sandbox"
 	class.Spec.PriorityClassName = "batch"
 	class.Spec.PodLabels = map[string]string{podKey: "label"}

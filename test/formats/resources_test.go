@@ -104,7 +104,7 @@ func (w *world) createPlainTCP() {
 	internet.Spec.AllPublicHosts = true
 	internet.Spec.Transparent = true
 	class := toolClass(withTCP).With(framework.Requires(withTCP, "internet")).In(w.namespace)
-	class.Spec.TransparentNetwork = true
+	class.Spec.TransparentNetwork = new(true)
 	w.Create(w.t, database, internet, class)
 	w.acquire(withTCP, withTCP+"/default")
 }

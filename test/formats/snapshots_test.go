@@ -46,7 +46,7 @@ func (w *world) createSnapshots(key string) {
 	gateway.sandbox = "disk"
 	w.Create(t, framework.MakeClass("disk").OnRealNodes().SuspendIdle().With(func(spec *v1alpha1.SandboxClassSpec) {
 		spec.ToolServer = &v1alpha1.ToolServer{}
-		spec.Snapshots = true
+		spec.Snapshots = new(true)
 		spec.Filesystem = nil
 	}).In(w.namespace))
 	sandbox, err := w.caller().Acquire(ctx, acquireSpec(diskSession, diskHandle))

@@ -101,7 +101,7 @@ func haveHistory(t *testing.T, c *framework.Cluster) {
 	t.Helper()
 	namespace := c.Namespace(t)
 	class := framework.MakeClass("told-" + namespace).OnFakeNodes().With(framework.WithToolServer).
-		With(func(class *v1alpha1.SandboxClassSpec) { class.Snapshots = true })
+		With(func(class *v1alpha1.SandboxClassSpec) { class.Snapshots = new(true) })
 	c.CreateClasses(t, class)
 	claims := c.Agent(t, namespace, runtimeName, class.Cluster().Name).SandboxV1alpha1().SandboxClaims(namespace)
 

@@ -123,7 +123,7 @@ func TestDNS_DefaultPeers_OnlyAClassWithDNSResolves(t *testing.T) {
 func TestDNS_ATransparentNetwork_ForwardsOnlyForAClassWithDNS(t *testing.T) {
 	t.Parallel()
 	transparent := func(class *framework.ClassWrapper, _ *framework.ToolRegistryWrapper) {
-		class.With(func(spec *v1alpha1.SandboxClassSpec) { spec.TransparentNetwork = true })
+		class.With(func(spec *v1alpha1.SandboxClassSpec) { spec.TransparentNetwork = new(true) })
 	}
 	s := newWorld(t, transparent, withDNS).acquire(second, "s")
 	s.resolves()
@@ -136,7 +136,7 @@ func TestDNS_AMembersAlias_IsFoundBeforeAServiceOfTheSearchList(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, withDNS, func(class *framework.ClassWrapper, _ *framework.ToolRegistryWrapper) {
 		class.With(func(spec *v1alpha1.SandboxClassSpec) {
-			spec.TransparentNetwork = true
+			spec.TransparentNetwork = new(true)
 			spec.FullRoot = true
 			spec.GatewayOnly = true
 			spec.Readiness = nil

@@ -12,7 +12,7 @@ import (
 
 func TestSuspension_WithSnapshots_ResumesOnAnotherNode(t *testing.T) {
 	w := newWorld(t, func(class *framework.ClassWrapper, _ *framework.ToolRegistryWrapper) {
-		class.With(func(spec *v1alpha1.SandboxClassSpec) { spec.Snapshots = true })
+		class.With(func(spec *v1alpha1.SandboxClassSpec) { spec.Snapshots = new(true) })
 	})
 	suspended := w.acquireOnSecond("moves")
 	suspended.mustCall("printf kept >/tmp/work")

@@ -180,6 +180,9 @@ func (s *SandboxClassSpec) UID() int64 {
 // RunsAsRoot reports whether the class's sandboxes run with the user ID 0.
 func (s *SandboxClassSpec) RunsAsRoot() bool { return s.UID() == 0 }
 
+// HasSnapshots reports whether a Sandbox with this copy of a class has snapshots.
+func (s *SandboxClassSpec) HasSnapshots() bool { return ptr.Deref(s.Snapshots, false) }
+
 // UserName returns the name of the user that commands run as by default; empty if only the image knows it.
 func (s *SandboxClassSpec) UserName() string {
 	user := ptr.Deref(s.User, ClassUser{})

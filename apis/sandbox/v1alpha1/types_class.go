@@ -79,7 +79,8 @@ type ClusterSandboxClassSpec struct {
 }
 
 // SandboxClassSpec defines how to run a sandbox's image. Unless toolServer is set, the image decides which tools and protocols
-// its ports serve.
+// its ports serve. The defaults that depend on toolServer are not stored in a class: they are written to each new
+// Sandbox's copy of it.
 type SandboxClassSpec struct {
 	// image is the container image (at most 1024 characters).
 	// +k8s:maxLength=1024
@@ -117,9 +118,10 @@ type SandboxClassSpec struct {
 	// +optional
 	FullRoot bool `json:"fullRoot,omitempty"`
 	// snapshots lets callers take snapshots of a sandbox, fork it, and start one from a snapshot. The snapshot store may
-	// then connect to the tool server. It requires toolServer, and rules out filesystem.workspace.
+	// then connect to the tool server. It requires toolServer, and rules out filesystem.workspace. Defaults to true in
+	// every class that can have it.
 	// +optional
-	Snapshots bool `json:"snapshots,omitempty"`
+	Snapshots *bool `json:"snapshots,omitempty"`
 	// evaluations is for tasks that were written for Docker. A cpu, memory or disk that a request names is reserved in
 	// full, and the members of a group that name no cpu share the class's request. Commands get none of the tool server's
 	// variables for convenience, tar skips the owners beyond the pod's user IDs, only the largest process is killed at
@@ -129,9 +131,10 @@ type SandboxClassSpec struct {
 	Evaluations bool `json:"evaluations,omitempty"`
 	// transparentNetwork lets programs reach the allowed hosts without proxy variables: the tool server is their name
 	// server, on port 53 of 127.0.0.11. With fullRoot, the system's certificate store trusts the egress proxy. It
-	// requires toolServer. A sandbox keeps the variables if it has a runtimeClassName without fullRoot.
+	// requires toolServer, and then defaults to true. A sandbox keeps the variables if it has a runtimeClassName without
+	// fullRoot.
 	// +optional
-	TransparentNetwork bool `json:"transparentNetwork,omitempty"`
+	TransparentNetwork *bool `json:"transparentNetwork,omitempty"`
 	// allowedSettings lets a request choose another image or size. It requires toolServer.
 	// +optional
 	// +k8s:optional
@@ -152,9 +155,10 @@ type SandboxClassSpec struct {
 	// +optional
 	// +k8s:maxLength=1024
 	WorkingDir string `json:"workingDir,omitempty"`
-	// hostname is the host name of all the class's pods, a DNS label. Defaults to each pod's name, which changes at a
-	// resume. Programs such as Chromium refuse files that they have locked under another name. With transparentNetwork,
-	// a member of a group has its own name instead.
+	// hostname is the host name of all the class's pods, a DNS label. With toolServer it defaults to sandbox, because
+	// programs such as Chromium refuse files that they have locked under another name. A sandbox that can write to
+	// shared storage gets its pod's name by default, so that it does not mistake another's locks for its own. With
+	// transparentNetwork, a member of a group always has its own name.
 	// +optional
 	// +k8s:optional
 	// +k8s:format=k8s-short-name
@@ -394,36 +398,35 @@ type ToolServer struct {
 	// port names the port on which the tool server serves /mcp and /healthz. Defaults to the first port.
 	// +optional
 	Port string `json:"port,omitempty"`
-	// shell is the name or absolute path of the shell that runs command lines, such as bash (at most 256 characters). If it is
-	// unset or missing from the image, /bin/sh is used.
+	// shell is the name or absolute path of the shell that runs command lines (at most 256 characters). Defaults to bash.
+	// If the image lacks it, /bin/sh is used.
 	// +optional
 	// +k8s:maxLength=256
 	Shell string `json:"shell,omitempty"`
 	// maxOutputBytes limits the output in one result, unless the call sets its own limit (1024 to 1048576). If a command prints
-	// more, its result has the beginning and the end, and the path of a file with the full output. If unset, a result has the last
-	// MiB of each stream, and no file is written.
+	// more, its result has the beginning and the end, and the path of a file with the full output. Defaults to 32768.
 	// +optional
 	MaxOutputBytes int32 `json:"maxOutputBytes,omitempty"`
-	// defaultTimeoutSeconds is how long a command may run if its MCP call sets no timeout (1 to 3600). Defaults to 60. Many MCP clients
-	// give up after 60 seconds, so a smaller value lets them receive the output.
+	// defaultTimeoutSeconds is how long a command may run if its MCP call sets no timeout (1 to 3600). Defaults to 50,
+	// because many MCP clients give up after 60 seconds, and would not receive the output.
 	// +optional
 	DefaultTimeoutSeconds int32 `json:"defaultTimeoutSeconds,omitempty"`
 	// publicPreviews lets anyone who knows a preview's address open it without a token, unless the acquire sets privatePreviews.
 	// +optional
 	PublicPreviews bool `json:"publicPreviews,omitempty"`
 	// previewAddress is the address that a web application sees in the requests of a preview: Localhost or Forwarded.
-	// Defaults to Forwarded.
+	// Defaults to Localhost.
 	// +optional
 	// +k8s:optional
 	PreviewAddress PreviewAddress `json:"previewAddress,omitempty"`
 	// removeStaleLocks removes the pid files below /run, and the locks of X servers in /tmp, whenever a snapshot has been
-	// restored. Servers then start as they do after a reboot.
+	// restored. Servers then start as they do after a reboot. Defaults to true.
 	// +optional
-	RemoveStaleLocks bool `json:"removeStaleLocks,omitempty"`
+	RemoveStaleLocks *bool `json:"removeStaleLocks,omitempty"`
 	// gitBaseline turns a sandbox's copy of a project into a new git repository, so that git status and git
-	// diff show the agent's changes. It has no effect if the image lacks git, or the project has a .git.
+	// diff show the agent's changes. It has no effect if the image lacks git, or the project has a .git. Defaults to true.
 	// +optional
-	GitBaseline bool `json:"gitBaseline,omitempty"`
+	GitBaseline *bool `json:"gitBaseline,omitempty"`
 }
 
 // PreviewAddress determines which address a web application sees in the requests of a preview.

@@ -5,6 +5,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
 )
 
 // +genclient
@@ -303,10 +304,10 @@ const (
 	HTTPPort = 80
 )
 
-// HasTransparentNetwork reports whether the class's sandboxes resolve names in their tool server, and have no proxy
-// variables. A pod with a RuntimeClass gets no sysctls, so it needs full root to listen on port 53.
+// HasTransparentNetwork reports whether a Sandbox with this copy of a class resolves names in its tool server, and has
+// no proxy variables. A pod with a RuntimeClass gets no sysctls, so it needs full root to listen on port 53.
 func (s *SandboxClassSpec) HasTransparentNetwork() bool {
-	return s.TransparentNetwork && (s.FullRoot || s.RuntimeClassName == nil)
+	return ptr.Deref(s.TransparentNetwork, false) && (s.FullRoot || s.RuntimeClassName == nil)
 }
 
 // String returns HOST:PORT.

@@ -14,6 +14,7 @@ import (
 	metav1validation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
 	utilvalidation "k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -104,7 +105,8 @@ func validateClassSpec(spec *sandbox.SandboxClassSpec, at *field.Path) field.Err
 	}
 	errs = append(errs, validateToolsVolume(spec, at)...)
 	errs = append(errs, validateReuse(spec, at.Child("reuse"))...)
-	if spec.SuspendIdle && !hasWorkspace(spec) && !spec.Snapshots {
+	hasSnapshots := ptr.Deref(spec.Snapshots, spec.ToolServer != nil)
+	if spec.SuspendIdle && !hasWorkspace(spec) && !hasSnapshots {
 		errs = append(errs, field.Forbidden(at.Child("suspendIdle"),
 			"no file would survive a suspension: set snapshots to true, add filesystem.workspace or drop suspendIdle"))
 	}

@@ -35,8 +35,8 @@ func TestClass_FullRoot(t *testing.T) {
 
 func TestClass_TransparentNetwork(t *testing.T) {
 	runClass(t, map[string]onClass{
-		"with a tool server": {func(c *class) { c.TransparentNetwork, c.ToolServer = true, &sandbox.ToolServer{} }, nil},
-		"without":            {func(c *class) { c.TransparentNetwork = true }, []string{"spec.toolServer"}},
+		"with a tool server": {func(c *class) { c.TransparentNetwork, c.ToolServer = new(true), &sandbox.ToolServer{} }, nil},
+		"without":            {func(c *class) { c.TransparentNetwork = new(true) }, []string{"spec.toolServer"}},
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -78,7 +79,7 @@ func validateFullRoot(spec *sandbox.SandboxClassSpec, at *field.Path) field.Erro
 }
 
 func validateTransparentNetwork(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorList {
-	if !spec.TransparentNetwork || spec.ToolServer != nil {
+	if !ptr.Deref(spec.TransparentNetwork, false) || spec.ToolServer != nil {
 		return nil
 	}
 	const remedy = "transparentNetwork needs it: add toolServer: {}, or drop transparentNetwork"

@@ -5,6 +5,7 @@ import (
 
 	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -108,7 +109,7 @@ func validateFork(spec *sandbox.SandboxAcquireSpec, at *field.Path) field.ErrorL
 
 func validateClassSnapshots(spec *sandbox.SandboxClassSpec, at *field.Path) field.ErrorList {
 	switch {
-	case !spec.Snapshots:
+	case !ptr.Deref(spec.Snapshots, false):
 		return nil
 	case spec.ToolServer == nil:
 		return field.ErrorList{field.Forbidden(at, "needs toolServer: add toolServer: {}, or drop snapshots")}

@@ -11,7 +11,7 @@ import (
 )
 
 func TestClassSnapshots_NeedAToolServer_AndNoWorkspace(t *testing.T) {
-	spec, at := &sandbox.SandboxClassSpec{Snapshots: true}, field.NewPath("snapshots")
+	spec, at := &sandbox.SandboxClassSpec{Snapshots: new(true)}, field.NewPath("snapshots")
 	assert.ErrorContains(t, validateClassSnapshots(spec, at).ToAggregate(), "needs toolServer")
 	spec.ToolServer = &sandbox.ToolServer{}
 	assert.Empty(t, validateClassSnapshots(spec, at))

@@ -38,7 +38,7 @@ func CheckNetwork(class *v1alpha1.SandboxClassSpec, all []*v1alpha1.Connection) 
 
 func howToMakeTransparent(class *v1alpha1.SandboxClassSpec) string {
 	if class.RuntimeClassName != nil && !class.FullRoot {
-		return "use a class with transparentNetwork, and either with fullRoot or without runtimeClassName"
+		return "use a class with fullRoot, or without runtimeClassName"
 	}
 	return "give --transparent-network to kubectl sandbox allow or init"
 }

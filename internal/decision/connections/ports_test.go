@@ -14,7 +14,7 @@ import (
 // tcpWorld has a transparent network, and b allows plain TCP to these ports of a's host.
 func tcpWorld(ports ...int32) *world {
 	w := newWorld()
-	w.class.TransparentNetwork = true
+	w.class.TransparentNetwork = new(true)
 	w.b.Spec.Hosts = nil
 	for _, port := range ports {
 		w.b.Spec.TCP = append(w.b.Spec.TCP, v1alpha1.TCPEndpoint{Host: "a.example.com", Port: port})
@@ -39,7 +39,7 @@ func TestBind_PlainTCP(t *testing.T) {
 		"443 beside all hosts":              {443, func(w *world) { allHosts(w.a) }, bypass},
 		"80 beside all hosts":               {80, func(w *world) { allHosts(w.a) }, "<nil>"},
 		"80 beside all hosts with rules":    {80, func(w *world) { allHosts(w.a); onlyGET(w) }, bypass},
-		"a class with variables": {22, func(w *world) { w.class.TransparentNetwork = false },
+		"a class with variables": {22, func(w *world) { w.class.TransparentNetwork = new(false) },
 			"ConnectionKindNotAccepted .*--transparent-network"},
 		"a class without a name server": {22, func(w *world) { w.class.RuntimeClassName = new("gvisor") },
 			"ConnectionKindNotAccepted .*fullRoot"},

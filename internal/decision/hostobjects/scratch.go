@@ -11,8 +11,8 @@ import (
 
 const TmpPath = "/tmp"
 
-// tmpLimit is the size limit of /tmp. Even a sandbox that needs no volume has this one, because the policies of some
-// clusters refuse a pod without volumes.
+// tmpLimit is the size limit of /tmp if a Sandbox lists no volume there. Even a sandbox that needs no volume has this
+// one, because the policies of some clusters refuse a pod without volumes.
 var tmpLimit = resource.MustParse("512Mi")
 
 func ScratchVolumes(class *v1alpha1.SandboxClassSpec) ([]corev1.Volume, []corev1.VolumeMount) {

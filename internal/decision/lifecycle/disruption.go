@@ -54,7 +54,7 @@ func mountedFolders(claim *v1alpha1.SandboxClaim, class *v1alpha1.SandboxClassSp
 // Suspended describes the suspension of a claim's Sandbox.
 func Suspended(s *v1alpha1.Sandbox, now time.Time) *v1alpha1.Disruption {
 	kept := WorkspaceFolders(s)
-	if s.Spec.Class.Snapshots {
+	if s.Spec.Class.HasSnapshots() {
 		kept = []string{"/"}
 	}
 	return &v1alpha1.Disruption{

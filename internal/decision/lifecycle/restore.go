@@ -41,7 +41,7 @@ func ReferenceTo(snapshot *v1alpha1.SandboxSnapshot) *v1alpha1.SnapshotReference
 func NotRestorable(snapshot *v1alpha1.SandboxSnapshot, spec *v1alpha1.SandboxSpec) string {
 	class, name := &spec.Class, spec.ClassRef.Name
 	switch {
-	case !class.Snapshots:
+	case !class.HasSnapshots():
 		return fmt.Sprintf("class %s has no snapshots: set its snapshots to true", name)
 	case class.FullRoot != snapshot.Spec.FullRoot:
 		return fmt.Sprintf("the snapshot was taken with fullRoot: %t, and class %s has fullRoot: %t: use a class like "+

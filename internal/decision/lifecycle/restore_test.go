@@ -44,7 +44,7 @@ func TestCompareImage_TrustsOnlyADigest(t *testing.T) {
 
 func TestNotRestorable_ComparesTheOwnerOfTheFiles(t *testing.T) {
 	class := func(fullRoot bool, user *v1alpha1.ClassUser) v1alpha1.SandboxSpec {
-		return v1alpha1.SandboxSpec{Class: v1alpha1.SandboxClassSpec{Snapshots: true, FullRoot: fullRoot, User: user}}
+		return v1alpha1.SandboxSpec{Class: v1alpha1.SandboxClassSpec{Snapshots: new(true), FullRoot: fullRoot, User: user}}
 	}
 	root, ann := &v1alpha1.ClassUser{Name: "root"}, &v1alpha1.ClassUser{Name: "ann"}
 	for name, test := range map[string]struct {
@@ -69,7 +69,7 @@ func TestNotRestorable_ComparesTheOwnerOfTheFiles(t *testing.T) {
 func TestSnapshotRefusal_NamesTheCause(t *testing.T) {
 	s := &v1alpha1.Sandbox{}
 	assert.Contains(t, SnapshotRefusal(&s.Spec), "set its snapshots to true")
-	s.Spec.Class.Snapshots = true
+	s.Spec.Class.Snapshots = new(true)
 	assert.Empty(t, SnapshotRefusal(&s.Spec))
 	s.Spec.Egress = &v1alpha1.SandboxEgress{Sessions: []v1alpha1.BoundSession{{}}}
 	assert.Contains(t, SnapshotRefusal(&s.Spec), "browser session")

@@ -26,9 +26,9 @@ func SnapshotRefusal(spec *v1alpha1.SandboxSpec) string {
 	class := spec.ClassRef.Name
 	switch {
 	case HasWorkspace(&spec.Class):
-		return fmt.Sprintf("class %s has a workspace, which is shared and outlives the sandbox: use a class with "+
-			"snapshots: true and no workspace, as kubectl sandbox init --snapshots writes", class)
-	case !spec.Class.Snapshots:
+		return fmt.Sprintf("class %s has a workspace, which is shared and outlives the sandbox: use a class without "+
+			"one, as kubectl sandbox init --snapshots writes", class)
+	case !spec.Class.HasSnapshots():
 		return fmt.Sprintf("class %s had no snapshots when the sandbox was created: set its snapshots to true, and "+
 			"create a new sandbox", class)
 	case spec.Egress != nil && len(spec.Egress.Sessions) > 0:

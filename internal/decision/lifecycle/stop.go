@@ -29,7 +29,7 @@ func StopAt(now time.Time, suspend bool) *v1alpha1.Stop {
 
 // CanSuspend reports whether a Sandbox keeps any files when it is suspended.
 func CanSuspend(spec *v1alpha1.SandboxSpec) bool {
-	return HasWorkspace(&spec.Class) || spec.Class.Snapshots && spec.Group == nil && SnapshotRefusal(spec) == ""
+	return HasWorkspace(&spec.Class) || spec.Class.HasSnapshots() && spec.Group == nil && SnapshotRefusal(spec) == ""
 }
 
 // SuspensionRefusal returns why a Sandbox cannot be suspended; empty if it can.
@@ -39,7 +39,7 @@ func SuspensionRefusal(spec *v1alpha1.SandboxSpec) (metav1.StatusReason, string)
 		return "", ""
 	case spec.Group != nil:
 		return v1alpha1.StatusReasonSettingNotPermitted, "it is a member of a group: take snapshots instead"
-	case spec.Class.Snapshots:
+	case spec.Class.HasSnapshots():
 		return v1alpha1.StatusReasonSnapshotsUnavailable, SnapshotRefusal(spec)
 	}
 	return v1alpha1.StatusReasonNoWorkspace, fmt.Sprintf("class %s has no filesystem.workspace and no snapshots to keep "+

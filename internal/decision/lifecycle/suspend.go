@@ -119,7 +119,7 @@ func (r Retention) after(suspendedAt time.Time) time.Time {
 // In a class with snapshots, the files must be saved first.
 func (s SuspensionPolicy) Expire(claim *v1alpha1.SandboxClaim, runtime *omniav1alpha1.AgentRuntime, now time.Time) (Expiry, time.Duration) {
 	expiry, after := s.expire(claim, runtime, now)
-	if s.Sandbox == nil || !s.Sandbox.Spec.Class.Snapshots {
+	if s.Sandbox == nil || !s.Sandbox.Spec.Class.HasSnapshots() {
 		return expiry, after
 	}
 	if expiry.Stop != nil && expiry.Stop.Suspend || expiry.Suspend != nil && hasUnsavedFiles(claim, s.Sandbox) {

@@ -79,7 +79,7 @@ func RequestSuspension(claim *v1alpha1.SandboxClaim, class *v1alpha1.SandboxClas
 		claim.Status.Suspension.AttemptAt = &metav1.MicroTime{Time: now} // the caller may have removed the cause
 		return true
 	}
-	if class.Snapshots {
+	if class.HasSnapshots() {
 		return BeginSuspension(claim, false, now)
 	}
 	claim.Status.Stop = StopAt(now, true)

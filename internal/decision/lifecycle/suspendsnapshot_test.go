@@ -12,7 +12,7 @@ import (
 
 func TestNoteDisruption_ASuspensionThatKeepsTheDisk_HidesNoLoss(t *testing.T) {
 	taken := time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
-	s := &v1alpha1.Sandbox{Spec: v1alpha1.SandboxSpec{Class: v1alpha1.SandboxClassSpec{Snapshots: true}}}
+	s := &v1alpha1.Sandbox{Spec: v1alpha1.SandboxSpec{Class: v1alpha1.SandboxClassSpec{Snapshots: new(true)}}}
 	suspension := func(claim *v1alpha1.SandboxClaim) {
 		claim.Status.SnapshotRef = &v1alpha1.SnapshotReference{TakenAt: metav1.Time{Time: taken}}
 		s.Status.LastDisruption = Suspended(s, taken)
@@ -36,7 +36,7 @@ func TestNoteDisruption_ASuspensionThatKeepsTheDisk_HidesNoLoss(t *testing.T) {
 }
 
 func TestSuspensionRefusal_ABrowserSessionIsNeverSaved(t *testing.T) {
-	spec := &v1alpha1.SandboxSpec{Class: v1alpha1.SandboxClassSpec{Snapshots: true}}
+	spec := &v1alpha1.SandboxSpec{Class: v1alpha1.SandboxClassSpec{Snapshots: new(true)}}
 	assert.True(t, CanSuspend(spec))
 	spec.Egress = &v1alpha1.SandboxEgress{Sessions: []v1alpha1.BoundSession{{}}}
 	reason, why := SuspensionRefusal(spec)

@@ -13,6 +13,10 @@ import (
 	"time"
 )
 
+// ErrNoStore means that the store's Service does not exist.
+var ErrNoStore = errors.New("the snapshot store is not installed: an administrator can add it with the chart's " +
+	"value snapshots.enabled, or by applying this release's install.yaml")
+
 // transport opens a connection for each order. On a reused one, a store that has gone could not be told from one that
 // has started the order.
 var transport = &http.Transport{

@@ -2,7 +2,6 @@ package setup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"strconv"
@@ -25,10 +24,6 @@ type Snapshots struct {
 	TokenFile string
 }
 
-// ErrNoSnapshotStore means that the store's Service does not exist.
-var ErrNoSnapshotStore = errors.New("the snapshot store is not installed: an administrator can add it with the chart's " +
-	"value snapshots.enabled, or by applying this release's install.yaml")
-
 // SnapshotStore returns a client of the store. It dials the Service's address, because a cluster need not have DNS.
 func (c Clusters) SnapshotStore(ctx context.Context) (snapshotapi.Client, error) {
 	service := &corev1.Service{}
@@ -42,7 +37,7 @@ func (s Snapshots) StoreAt(service *corev1.Service, err error) (snapshotapi.Clie
 		return snapshotapi.Client{}, fmt.Errorf("reading the Service of the snapshot store: %w", err)
 	}
 	if err != nil || net.ParseIP(service.Spec.ClusterIP) == nil || len(service.Spec.Ports) == 0 {
-		return snapshotapi.Client{}, ErrNoSnapshotStore
+		return snapshotapi.Client{}, snapshotapi.ErrNoStore
 	}
 	address := net.JoinHostPort(service.Spec.ClusterIP, strconv.Itoa(int(service.Spec.Ports[0].Port)))
 	return snapshotapi.Client{Address: address, TokenFile: s.TokenFile}, nil

@@ -11,8 +11,10 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
+	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 )
 
@@ -23,14 +25,22 @@ const (
 		"For the cause: kubectl logs -n " + systemNamespace + " -l " + labelName + "=" + snapshotapi.StoreName
 )
 
-// snapshots checks the store if a class needs it. It takes no snapshot.
+// asksForSnapshots reports whether a class depends on snapshots, and does not just have them by default.
+func asksForSnapshots(class v1alpha1.SandboxClassSpec) bool {
+	return ptr.Deref(class.Snapshots, class.SuspendIdle && !lifecycle.HasWorkspace(&class))
+}
+
+// snapshots checks the store if it is installed, or a class needs it. It takes no snapshot.
 func (d *doctor) snapshots(ctx context.Context) (Check, error) {
-	class, err := d.classWith(ctx, func(spec v1alpha1.SandboxClassSpec) bool { return spec.Snapshots })
-	if err != nil || class == "" {
-		return passed("no class asks for them"), err
+	class, err := d.classWith(ctx, asksForSnapshots)
+	if err != nil {
+		return Check{}, err
 	}
 	store := inSystem(snapshotapi.StoreName)
 	err = cmp.Or(d.Objects.Get(ctx, store, &appsv1.Deployment{}), d.Objects.Get(ctx, store, &corev1.Service{}))
+	if apierrors.IsNotFound(err) && class == "" {
+		return passed("the store is not installed, and no class asks for them"), nil
+	}
 	if apierrors.IsNotFound(err) {
 		return failed(fmt.Sprintf("%s has snapshots, but the store is not installed: %v", class, err),
 			"Apply the manifests of the server's own release. With the chart, set snapshots.enabled."), nil

@@ -28,9 +28,9 @@ import (
 
 func TestSnapshots_AClassNeedsTheStore_SaysWhatIsMissing(t *testing.T) {
 	own := &v1alpha1.SandboxClass{ObjectMeta: metav1.ObjectMeta{Namespace: "evals", Name: "shell"}}
-	own.Spec.Snapshots = true
+	own.Spec.Snapshots = new(true)
 	shared := &v1alpha1.ClusterSandboxClass{ObjectMeta: metav1.ObjectMeta{Name: "shared"}}
-	shared.Spec.Snapshots = true
+	shared.Spec.Snapshots = new(true)
 	store := metav1.ObjectMeta{
 		Namespace: systemNamespace, Name: snapshotapi.StoreName, Labels: map[string]string{labelName: snapshotapi.StoreName},
 	}
@@ -43,7 +43,7 @@ func TestSnapshots_AClassNeedsTheStore_SaysWhatIsMissing(t *testing.T) {
 		}}
 	}
 	for want, objects := range map[string][]client.Object{
-		"^Passed no class asks for them":                              nil,
+		"^Passed the store is not installed":                          nil,
 		"^Failed SandboxClass shell in namespace evals .*deployments": {own},
 		"^Failed ClusterSandboxClass shared .*services":               {shared, deployment},
 		"^Failed pod sandbox-snapshot-store is not ready":             {own, deployment, service, pod(corev1.ConditionFalse)},
@@ -100,7 +100,7 @@ func TestSnapshots_ReadyStoreOnS3_IsAskedAboutItsBucket(t *testing.T) {
 		"404 Not Found\n\n":                       "^Passed .*did not report .*404 Not Found$",
 	} {
 		class := &v1alpha1.ClusterSandboxClass{ObjectMeta: metav1.ObjectMeta{Name: "shared"}}
-		class.Spec.Snapshots = true
+		class.Spec.Snapshots = new(true)
 		store := metav1.ObjectMeta{Namespace: systemNamespace, Name: snapshotapi.StoreName}
 		pod := &corev1.Pod{ObjectMeta: store}
 		pod.Labels = map[string]string{labelName: snapshotapi.StoreName}

@@ -89,7 +89,7 @@ func withEachField[T any](base T) map[string]T {
 // newPermissiveWorld has a class that permits every setting, and with which each makes a difference.
 func newPermissiveWorld(t *testing.T) *world {
 	w := newWorld(t, 10)
-	class := &v1alpha1.SandboxClassSpec{Image: image, ToolServer: &v1alpha1.ToolServer{PublicPreviews: true}, Snapshots: true}
+	class := &v1alpha1.SandboxClassSpec{Image: image, ToolServer: &v1alpha1.ToolServer{PublicPreviews: true}, Snapshots: new(true)}
 	class.FullRoot = true
 	class.Volumes = []v1alpha1.DataVolume{{Name: "files", Image: image, MountPath: "/data", Optional: true}}
 	class.GPUs = &v1alpha1.ClassGPUs{Resource: "example.com/gpu", Max: 1}

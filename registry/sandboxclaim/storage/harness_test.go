@@ -35,6 +35,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/accounting"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/keys"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/waittest"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/etcd"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/etcd/etcdtest"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
@@ -62,7 +63,8 @@ func TestMain(m *testing.M) { os.Exit(etcdtest.Main(m, &server)) }
 
 // world is a registry on a real etcd, with Omnia's objects and the permissions that a test sets.
 type world struct {
-	t *testing.T
+	storeErr error // of looking for the snapshot store
+	t        *testing.T
 	*Storage
 	config Config
 	boxes  *sandboxregistry.Storage
@@ -138,6 +140,7 @@ func (w *world) serve(maxWaiters int) {
 		Workspaces: w.newWorkspaces(client), Keys: func() keys.Ring { return keys.Ring{{}} }, MaxKeep: 24 * time.Hour,
 		Snapshots: w.newSnapshots(), Builds: w.newBuilds(maxSnapshots), Publish: w.publish,
 	}
+	w.config.Uploads.Store = func(context.Context) (snapshotapi.Client, error) { return snapshotapi.Client{}, w.storeErr }
 	storage, err := NewStorage(w.config)
 	require.NoError(w.t, err)
 	w.Storage, w.boxes.Status.BindClaim = storage, storage.BindClaim

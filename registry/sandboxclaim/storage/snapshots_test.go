@@ -290,7 +290,7 @@ func TestASnapshot_GrantsNothingThatTodaysClassDenies(t *testing.T) {
 	refused{422, "SnapshotNotRestorable", "fits only the image example.com/a"}.require(t, restore(otherImage))
 
 	class, _, _ := w.config.Classes(t.Context(), namespace, v1alpha1.ClassReference{}, txn.FromStore)
-	class.Snapshots = false
+	class.Snapshots = new(false)
 	refused{422, "SnapshotNotRestorable", "has no snapshots"}.require(t, restore(sandbox.SandboxSettings{}))
 	_, err := w.take(w.agent(), "two", "")
 	refused{422, "SnapshotsUnavailable", "set its snapshots to true"}.require(t, err)
@@ -313,7 +313,7 @@ func TestAFreeSandbox_IsTakenForASnapshot_ButTheClaimWaitsForTheRestore(t *testi
 	id := w.taken("one", "")
 	w.stands("free", func(spec *sandbox.SandboxSpec) {
 		spec.Class.FullRoot = true
-		spec.Class.Snapshots = true
+		spec.Class.Snapshots = new(true)
 		spec.Class.ToolServer = &sandbox.ToolServer{PublicPreviews: true}
 		spec.Class.GPUs = &sandbox.ClassGPUs{Resource: "example.com/gpu", Max: 1}
 	})

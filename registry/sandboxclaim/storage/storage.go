@@ -138,6 +138,7 @@ func withSubresources(store *sandboxclaim.Store, cfg Config) *Storage {
 		Acquire: acquire.NewREST(shared, acquire.Config{
 			Namespaces: cfg.Namespaces, Sessions: cfg.Sessions, Free: cfg.Free, Pools: cfg.Pools,
 			Snapshots: cfg.Snapshots, VolumeClaims: cfg.VolumeClaims, Reauthorize: cfg.Reauthorize,
+			SnapshotStore: cfg.Uploads.Store,
 		}),
 		Enrol:   enrol.NewREST(shared, cfg.EnrolmentClass),
 		Touch:   touches,

@@ -110,7 +110,7 @@ func TestGroup_WithATransparentNetwork_OnlyPeersResolve(t *testing.T) {
 	t.Parallel()
 	w := newFullRootWorld(t, map[string]change{member: func(s *v1alpha1.SandboxClassSpec) {
 		asMember(s)
-		s.TransparentNetwork = true
+		s.TransparentNetwork = new(true)
 	}})
 	client, web, db := w.group("one")
 	_, otherWeb, _ := w.group("other")

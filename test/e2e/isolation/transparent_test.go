@@ -39,7 +39,7 @@ type transparent struct {
 func newTransparent(t *testing.T, roles ...string) *transparent {
 	w := newWorld(t, map[string]change{"tools": func(s *v1alpha1.SandboxClassSpec) {
 		withToolServer(s)
-		s.TransparentNetwork = true
+		s.TransparentNetwork = new(true)
 		framework.Requires(roles...)(s)
 	}})
 	named, all := shared.tracker.Connection(w.namespace), shared.tracker.Connection(w.namespace)

@@ -14,7 +14,8 @@ import (
 // with apply.
 //
 // SandboxClassSpec defines how to run a sandbox's image. Unless toolServer is set, the image decides which tools and protocols
-// its ports serve.
+// its ports serve. The defaults that depend on toolServer are not stored in a class: they are written to each new
+// Sandbox's copy of it.
 type SandboxClassSpecApplyConfiguration struct {
 	// image is the container image (at most 1024 characters).
 	Image *string `json:"image,omitempty"`
@@ -34,7 +35,8 @@ type SandboxClassSpecApplyConfiguration struct {
 	// filesystem.workspace.
 	FullRoot *bool `json:"fullRoot,omitempty"`
 	// snapshots lets callers take snapshots of a sandbox, fork it, and start one from a snapshot. The snapshot store may
-	// then connect to the tool server. It requires toolServer, and rules out filesystem.workspace.
+	// then connect to the tool server. It requires toolServer, and rules out filesystem.workspace. Defaults to true in
+	// every class that can have it.
 	Snapshots *bool `json:"snapshots,omitempty"`
 	// evaluations is for tasks that were written for Docker. A cpu, memory or disk that a request names is reserved in
 	// full, and the members of a group that name no cpu share the class's request. Commands get none of the tool server's
@@ -44,7 +46,8 @@ type SandboxClassSpecApplyConfiguration struct {
 	Evaluations *bool `json:"evaluations,omitempty"`
 	// transparentNetwork lets programs reach the allowed hosts without proxy variables: the tool server is their name
 	// server, on port 53 of 127.0.0.11. With fullRoot, the system's certificate store trusts the egress proxy. It
-	// requires toolServer. A sandbox keeps the variables if it has a runtimeClassName without fullRoot.
+	// requires toolServer, and then defaults to true. A sandbox keeps the variables if it has a runtimeClassName without
+	// fullRoot.
 	TransparentNetwork *bool `json:"transparentNetwork,omitempty"`
 	// allowedSettings lets a request choose another image or size. It requires toolServer.
 	AllowedSettings *AllowedSettingsApplyConfiguration `json:"allowedSettings,omitempty"`
@@ -58,9 +61,10 @@ type SandboxClassSpecApplyConfiguration struct {
 	// working directory. With toolServer and without fullRoot, it defaults to the first of these that exists: the
 	// workspace, the first scratch volume, /tmp.
 	WorkingDir *string `json:"workingDir,omitempty"`
-	// hostname is the host name of all the class's pods, a DNS label. Defaults to each pod's name, which changes at a
-	// resume. Programs such as Chromium refuse files that they have locked under another name. With transparentNetwork,
-	// a member of a group has its own name instead.
+	// hostname is the host name of all the class's pods, a DNS label. With toolServer it defaults to sandbox, because
+	// programs such as Chromium refuse files that they have locked under another name. A sandbox that can write to
+	// shared storage gets its pod's name by default, so that it does not mistake another's locks for its own. With
+	// transparentNetwork, a member of a group always has its own name.
 	Hostname *string `json:"hostname,omitempty"`
 	// ports are the ports that the sandbox serves (1 to 8). A ToolRegistry handler refers to them by name. They are immutable.
 	Ports []ClassPortApplyConfiguration `json:"ports,omitempty"`

@@ -16,26 +16,25 @@ import (
 type ToolServerApplyConfiguration struct {
 	// port names the port on which the tool server serves /mcp and /healthz. Defaults to the first port.
 	Port *string `json:"port,omitempty"`
-	// shell is the name or absolute path of the shell that runs command lines, such as bash (at most 256 characters). If it is
-	// unset or missing from the image, /bin/sh is used.
+	// shell is the name or absolute path of the shell that runs command lines (at most 256 characters). Defaults to bash.
+	// If the image lacks it, /bin/sh is used.
 	Shell *string `json:"shell,omitempty"`
 	// maxOutputBytes limits the output in one result, unless the call sets its own limit (1024 to 1048576). If a command prints
-	// more, its result has the beginning and the end, and the path of a file with the full output. If unset, a result has the last
-	// MiB of each stream, and no file is written.
+	// more, its result has the beginning and the end, and the path of a file with the full output. Defaults to 32768.
 	MaxOutputBytes *int32 `json:"maxOutputBytes,omitempty"`
-	// defaultTimeoutSeconds is how long a command may run if its MCP call sets no timeout (1 to 3600). Defaults to 60. Many MCP clients
-	// give up after 60 seconds, so a smaller value lets them receive the output.
+	// defaultTimeoutSeconds is how long a command may run if its MCP call sets no timeout (1 to 3600). Defaults to 50,
+	// because many MCP clients give up after 60 seconds, and would not receive the output.
 	DefaultTimeoutSeconds *int32 `json:"defaultTimeoutSeconds,omitempty"`
 	// publicPreviews lets anyone who knows a preview's address open it without a token, unless the acquire sets privatePreviews.
 	PublicPreviews *bool `json:"publicPreviews,omitempty"`
 	// previewAddress is the address that a web application sees in the requests of a preview: Localhost or Forwarded.
-	// Defaults to Forwarded.
+	// Defaults to Localhost.
 	PreviewAddress *sandboxv1alpha1.PreviewAddress `json:"previewAddress,omitempty"`
 	// removeStaleLocks removes the pid files below /run, and the locks of X servers in /tmp, whenever a snapshot has been
-	// restored. Servers then start as they do after a reboot.
+	// restored. Servers then start as they do after a reboot. Defaults to true.
 	RemoveStaleLocks *bool `json:"removeStaleLocks,omitempty"`
 	// gitBaseline turns a sandbox's copy of a project into a new git repository, so that git status and git
-	// diff show the agent's changes. It has no effect if the image lacks git, or the project has a .git.
+	// diff show the agent's changes. It has no effect if the image lacks git, or the project has a .git. Defaults to true.
 	GitBaseline *bool `json:"gitBaseline,omitempty"`
 }
 

@@ -139,6 +139,6 @@ func TestToProxy_OnlyATransparentSandboxReachesItsListeners(t *testing.T) {
 	s := &v1alpha1.Sandbox{}
 	s.Spec.Egress = &v1alpha1.SandboxEgress{Connections: []v1alpha1.BoundConnection{{ConnectionAccess: access}}}
 	assert.Equal(t, hostobjects.TCPPorts(3128), toProxy(s).Ports)
-	s.Spec.Class.TransparentNetwork = true
+	s.Spec.Class.TransparentNetwork = new(true)
 	assert.Equal(t, hostobjects.TCPPorts(3128, 3200), toProxy(s).Ports)
 }

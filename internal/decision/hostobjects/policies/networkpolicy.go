@@ -38,7 +38,7 @@ func NetworkPolicy(s *v1alpha1.Sandbox, serverNamespace string, egress []network
 		ingress.Ports = append(ingress.Ports, hostobjects.TCPPorts(p.Port)...)
 	}
 	out.Spec.Ingress = []networkingv1.NetworkPolicyIngressRule{ingress}
-	if s.Spec.Class.Snapshots {
+	if s.Spec.Class.HasSnapshots() {
 		out.Spec.Ingress = append(out.Spec.Ingress, fromSnapshotStore(&s.Spec.Class, serverNamespace))
 	}
 	out.Spec.Ingress = append(out.Spec.Ingress, fromPeers(s)...)

@@ -21,7 +21,7 @@ func withData(settings v1alpha1.SandboxSettings) *v1alpha1.Sandbox {
 	class := fixture.Plain()
 	class.ToolServer = &v1alpha1.ToolServer{}
 	class.Reuse = true
-	class.Snapshots = true
+	class.Snapshots = new(true)
 	class.GPUs = &v1alpha1.ClassGPUs{Resource: "example.com/gpu", Max: 2, RuntimeClassName: "gpu"}
 	class.Volumes = []v1alpha1.DataVolume{
 		{Name: "data", PersistentVolumeClaim: "imagenet", MountPath: "/data", Access: "ReadOnly"},

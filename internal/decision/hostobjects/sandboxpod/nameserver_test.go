@@ -17,7 +17,7 @@ var clusterDNS = ClusterDNS{Servers: []netip.Addr{netip.MustParseAddr("10.96.0.1
 
 func transparentPod(change func(*v1alpha1.Sandbox)) *corev1.Pod {
 	pod, s := connectedTools(func(s *v1alpha1.Sandbox, network *Network) {
-		s.Spec.Class.TransparentNetwork = true
+		s.Spec.Class.TransparentNetwork = new(true)
 		s.Status.EgressAddress = network.ProxyIP
 		change(s)
 	})
@@ -64,7 +64,7 @@ func TestTransparentNetwork_APodHasEitherTheNameServerOrTheVariables(t *testing.
 func TestTransparentNetwork_AMembersHostNameIsItsName(t *testing.T) {
 	for transparent, want := range map[bool]string{true: "db", false: ""} {
 		pod := transparentPod(func(s *v1alpha1.Sandbox) {
-			s.Spec.Class.TransparentNetwork = transparent
+			s.Spec.Class.TransparentNetwork = new(transparent)
 			s.Spec.Group = &v1alpha1.GroupMembership{Member: "db"}
 		})
 		assert.Equal(t, want, pod.Spec.Hostname)

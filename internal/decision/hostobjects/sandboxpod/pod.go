@@ -59,7 +59,7 @@ func Pod(s *v1alpha1.Sandbox, name string) *corev1.Pod {
 	if s.Spec.Class.FullRoot {
 		giveFullRoot(&pod.Spec, &s.Spec.Class)
 	}
-	if s.Spec.Class.Snapshots {
+	if s.Spec.Class.HasSnapshots() {
 		serveSnapshots(&pod.Spec, s)
 	}
 	if s.Spec.Agent != nil {

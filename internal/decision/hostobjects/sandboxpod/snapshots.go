@@ -4,6 +4,7 @@ import (
 	"path"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
@@ -17,7 +18,7 @@ import (
 func serveSnapshots(pod *corev1.PodSpec, s *v1alpha1.Sandbox) {
 	main := &pod.Containers[0]
 	main.Command = append(main.Command, "--snapshots="+string(s.UID))
-	if s.Spec.Class.ToolServer.RemoveStaleLocks {
+	if ptr.Deref(s.Spec.Class.ToolServer.RemoveStaleLocks, false) {
 		main.Command = append(main.Command, "--remove-stale-locks")
 	}
 	all, mounts := hostobjects.ScratchVolumes(&s.Spec.Class)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects"
@@ -32,7 +33,7 @@ func runToolServer(pod *corev1.PodSpec, spec *v1alpha1.SandboxSpec) {
 	if AddsUser(class) {
 		addUser(pod, class)
 	}
-	main.WorkingDir = workdir(class)
+	main.WorkingDir = WorkingDir(class)
 	main.Command = []string{v1alpha1.ToolsProgram, "serve", fmt.Sprintf("--addr=:%d", hostobjects.ToolPort(class).Port)}
 	if main.WorkingDir != "" {
 		main.Command = append(main.Command, "--workdir="+hostobjects.Literal(main.WorkingDir))
@@ -54,7 +55,8 @@ func runToolServer(pod *corev1.PodSpec, spec *v1alpha1.SandboxSpec) {
 	if tools.DefaultTimeoutSeconds > 0 {
 		main.Command = append(main.Command, fmt.Sprintf("--default-timeout=%ds", tools.DefaultTimeoutSeconds))
 	}
-	if copied := spec.Workspace; tools.GitBaseline && copied != nil && copied.CopyFrom != "" && !copied.ReadOnly {
+	hasWritableCopy := spec.Workspace != nil && spec.Workspace.CopyFrom != "" && !spec.Workspace.ReadOnly
+	if hasWritableCopy && ptr.Deref(tools.GitBaseline, false) {
 		main.Command = append(main.Command, "--git-baseline="+hostobjects.Literal(class.Filesystem.Workspace.MountPath))
 		if class.Projects != nil { // an agent may file the history in its home under that commit
 			main.Command = append(main.Command, "--git-same-root")
@@ -121,8 +123,8 @@ func AwaitVariables(pod *corev1.Pod) {
 	pod.Spec.Containers[0].Command = append(pod.Spec.Containers[0].Command, "--await-variables")
 }
 
-// workdir is where commands run, and what relative paths begin at. It is empty if the image decides.
-func workdir(class *v1alpha1.SandboxClassSpec) string {
+// WorkingDir returns the folder in which the commands of a class with the tool server start; empty if the image decides.
+func WorkingDir(class *v1alpha1.SandboxClassSpec) string {
 	switch fs := class.Filesystem; {
 	case class.WorkingDir != "", class.FullRoot:
 		return class.WorkingDir

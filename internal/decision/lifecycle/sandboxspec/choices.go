@@ -105,6 +105,7 @@ func notPermitted(class *v1alpha1.SandboxClassSpec, request Request) string {
 // WithSettings returns the class as a Sandbox with these settings has it. It does not check that they are allowed. The
 // result shares memory with the class.
 func WithSettings(class *v1alpha1.SandboxClassSpec, settings v1alpha1.SandboxSettings) *v1alpha1.SandboxClassSpec {
+	class = WithDefaults(class)
 	out := *class
 	out.AllowedSettings = nil // it can be large, and a change of it must not outdate a pool's Sandboxes
 	out.Reuse = class.Reuse && settings.Group == nil
@@ -199,14 +200,9 @@ func portion(of resource.Quantity, share float64, name corev1.ResourceName) reso
 	return *resource.NewQuantity(int64(math.Round(float64(of.Value())*share)), resource.BinarySI)
 }
 
-// withScratchLimit lets each scratch volume on disk take the whole disk, also the one that a pod gets at /tmp by default.
-// The pod's limit still bounds their sum.
+// withScratchLimit lets each scratch volume on disk take the whole disk. The pod's limit still bounds their sum.
 func withScratchLimit(class *v1alpha1.SandboxClassSpec, limit resource.Quantity) *v1alpha1.Filesystem {
 	out := cmp.Or(class.Filesystem.DeepCopy(), &v1alpha1.Filesystem{})
-	isTmp := func(volume v1alpha1.ScratchVolume) bool { return path.Clean(volume.MountPath) == "/tmp" }
-	if !class.FullRoot && !slices.ContainsFunc(out.Scratch, isTmp) { // last, because the first is the working folder
-		out.Scratch = append(out.Scratch, v1alpha1.ScratchVolume{Name: v1alpha1.ReservedScratchName, MountPath: "/tmp"})
-	}
 	for i := range out.Scratch {
 		if out.Scratch[i].Medium != v1alpha1.ScratchMediumMemory {
 			out.Scratch[i].SizeLimit = limit

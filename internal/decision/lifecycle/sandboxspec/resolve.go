@@ -2,6 +2,7 @@
 package sandboxspec
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
@@ -69,12 +70,13 @@ func Resolve(class *v1alpha1.SandboxClassSpec, request Request, env Environment)
 	if why := notPermitted(class, request); why != "" {
 		return nil, lifecycle.Failed(v1alpha1.ReasonSettingNotPermitted, why)
 	}
-	class = WithSettings(class, request.Settings)
+	class = WithSettings(withPossibleNetwork(class, request, env.Connections), request.Settings)
 	// A build names no volumes. Its steps would change one, and its template would lack what they write there.
 	if request.ForBuild && len(request.Settings.Volumes) == 0 {
 		class.Volumes = nil
 	}
 	spec := baseSpec(class, request, env)
+	spec.Class.Hostname = cmp.Or(class.Hostname, defaultHostname(spec, request))
 	if why := env.Projects.ApplyTo(spec.Workspace); why != "" {
 		return nil, lifecycle.Failed(v1alpha1.ReasonProjectProtected, why)
 	}

@@ -40,7 +40,7 @@ func started(g lifecycle.Group, count int) lifecycle.Group {
 }
 
 func groupClass() *v1alpha1.SandboxClassSpec {
-	return &v1alpha1.SandboxClassSpec{Reuse: true, Snapshots: true, AllowedSettings: &v1alpha1.AllowedSettings{Groups: true}}
+	return &v1alpha1.SandboxClassSpec{Reuse: true, Snapshots: new(true), AllowedSettings: &v1alpha1.AllowedSettings{Groups: true}}
 }
 
 func decideWithGroups(limit int32, claims ...fixture.ClaimList) []Placement {

@@ -32,7 +32,7 @@ const ImageID = "docker.io/library/shell@sha256:11111111111111111111111111111111
 func WithSnapshots(s *v1alpha1.Sandbox) {
 	s.Spec.Class.ToolServer = &v1alpha1.ToolServer{}
 	s.Spec.Class.Readiness = &v1alpha1.Readiness{} // so that only the kubelet reports whether its pod is ready
-	s.Spec.Class.Snapshots = true
+	s.Spec.Class.Snapshots = new(true)
 }
 
 // Snapshot is a Pending snapshot of the claim a.

@@ -25,7 +25,7 @@ type Snapshots struct {
 
 func DefaultSnapshots() Snapshots {
 	return Snapshots{
-		MaxSize:        resource.QuantityValue{Quantity: resource.MustParse("5Gi")},
+		MaxSize:        resource.QuantityValue{Quantity: resource.MustParse("10Gi")},
 		NamespaceSize:  resource.QuantityValue{Quantity: resource.MustParse("10Gi")},
 		NamespaceCount: 1000,
 		Timeout:        10 * time.Minute,

@@ -252,7 +252,7 @@ func TestDueSuspension_ARequest_RetriesAtOnce_AndTheClaimShowsItsRetention(t *te
 	w.attemptEnds(v1alpha1.ReasonTooLarge)
 	w.reported()
 	w.change(func(c *v1alpha1.SandboxClaim) {
-		require.True(t, lifecycle.RequestSuspension(c, &v1alpha1.SandboxClassSpec{Snapshots: true}, w.Now.Now()))
+		require.True(t, lifecycle.RequestSuspension(c, &v1alpha1.SandboxClassSpec{Snapshots: new(true)}, w.Now.Now()))
 	})
 	w.attemptEnds(v1alpha1.ReasonStored)
 	assert.True(t, w.suspends())

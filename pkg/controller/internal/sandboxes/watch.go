@@ -123,7 +123,7 @@ func sandboxOfClaim(_ context.Context, claim *v1alpha1.SandboxClaim) []reconcile
 // ifAwaited returns the request for a Sandbox whose new claim may be waiting for a restore or for its list of hosts,
 // which must not be put off.
 func ifAwaited(ctx context.Context, s *v1alpha1.Sandbox) []reconcile.Request {
-	if ref := s.Spec.ClaimRef; !s.Spec.Class.Snapshots && (ref == nil || !ref.HasHosts) {
+	if ref := s.Spec.ClaimRef; !s.Spec.Class.HasSnapshots() && (ref == nil || !ref.HasHosts) {
 		return nil
 	}
 	return setup.Itself(ctx, s)

@@ -258,7 +258,7 @@ func (r *Reconciler) finalize(ctx context.Context, snapshot *v1alpha1.SandboxSna
 		return reconcile.Result{RequeueAfter: wait}, nil
 	}
 	err := r.removeArchive(ctx, snapshot)
-	unreachable := errors.Is(err, setup.ErrNoSnapshotStore) || snapshotapi.CauseOf(err) == snapshotapi.Busy
+	unreachable := errors.Is(err, snapshotapi.ErrNoStore) || snapshotapi.CauseOf(err) == snapshotapi.Busy
 	if unreachable && snapshotrules.NeverStored(snapshot) {
 		err = nil // a store that has never worked must not keep a namespace from being deleted
 	}

@@ -225,7 +225,7 @@ func TestDelete_WithoutAStore_KeepsOnlyTheRecordOfAnArchive(t *testing.T) {
 
 	w.Delete("base", &v1alpha1.SandboxSnapshot{})
 	_, _, err := w.Reconcile(w.r, "base")
-	require.ErrorIs(t, err, setup.ErrNoSnapshotStore)
+	require.ErrorIs(t, err, snapshotapi.ErrNoStore)
 	assert.True(t, w.Read("base", &v1alpha1.SandboxSnapshot{}))
 }
 

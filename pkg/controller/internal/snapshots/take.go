@@ -166,7 +166,7 @@ func (r *Reconciler) explain(err error, overdue bool) error {
 	case overdue, cause == snapshotapi.TimedOut:
 		return fail(v1alpha1.ReasonTimedOut, "the snapshot was not finished within %s (the server's --snapshot-timeout): "+
 			"remove files that it does not need, or give the sandbox more CPU", r.Snapshots.Timeout)
-	case errors.Is(err, setup.ErrNoSnapshotStore), cause == snapshotapi.StoreFailed:
+	case errors.Is(err, snapshotapi.ErrNoStore), cause == snapshotapi.StoreFailed:
 		return fail(v1alpha1.ReasonStoreUnavailable, "%v", err)
 	case cause == snapshotapi.Restarted:
 		return errPodLost

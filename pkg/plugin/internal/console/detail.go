@@ -86,7 +86,7 @@ func (c *Console) addClaimButtons(ctx context.Context, page *detailPage, facts e
 	}
 	if bound && facts.CanSuspend() {
 		keeps := "Only the files of its workspace are kept."
-		if facts.Class.Snapshots {
+		if facts.Class.HasSnapshots() {
 			keeps = "The files on its disk are kept."
 		}
 		add(button{Label: "Suspend", Path: "/suspend", Warning: "Its processes end. " + keeps + promotes}, mayTouch)

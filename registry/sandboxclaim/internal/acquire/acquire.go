@@ -29,6 +29,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/mounts"
 	"github.com/altairalabs/omnia-sandboxes/internal/lib/keys"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/spans"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
@@ -61,7 +62,8 @@ type REST struct {
 	grants       *sandboxclaim.Grants
 	maxKeep      time.Duration
 	// currentUser is Config.Reauthorize.
-	currentUser func(context.Context) user.Info
+	currentUser   func(context.Context) user.Info
+	snapshotStore func(context.Context) (snapshotapi.Client, error)
 }
 
 // Config is what only acquire needs.
@@ -73,6 +75,8 @@ type Config struct {
 	Pools        PoolFinder
 	Snapshots    *sandboxsnapshot.Snapshots
 	Reauthorize  func(context.Context) user.Info // may be nil
+	// SnapshotStore returns snapshotapi.ErrNoStore if the store is not installed.
+	SnapshotStore func(context.Context) (snapshotapi.Client, error)
 }
 
 func NewREST(shared sandboxclaim.Shared, cfg Config) *REST {
@@ -82,7 +86,7 @@ func NewREST(shared sandboxclaim.Shared, cfg Config) *REST {
 		classes: shared.Classes, connections: shared.Connections, pods: shared.Pods, keys: shared.Keys,
 		workspaces: shared.Workspaces, variables: shared.Variables, grants: shared.Grants, maxKeep: shared.MaxKeep,
 		namespaces: cfg.Namespaces, sessions: cfg.Sessions, free: cfg.Free, pools: cfg.Pools, snapshots: cfg.Snapshots,
-		volumeClaims: cfg.VolumeClaims, currentUser: cfg.Reauthorize,
+		volumeClaims: cfg.VolumeClaims, currentUser: cfg.Reauthorize, snapshotStore: cfg.SnapshotStore,
 	}
 }
 

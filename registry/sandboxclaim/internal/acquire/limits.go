@@ -118,6 +118,9 @@ func (a *acquisition) check(ctx context.Context, fresh *sandbox.SandboxClaim, ve
 		return read, err
 	}
 	if fresh.Spec.SuspendAtEnd || read.want != nil && read.want.Class.SuspendIdle {
+		if err := a.checkStore(ctx, fresh, read.want); err != nil {
+			return read, err
+		}
 		if err := a.waiters.Backlog.AdmitSuspension(fresh.Namespace, a.req.key.runtime); err != nil {
 			return read, err
 		}

@@ -2,6 +2,7 @@ package acquire
 
 import (
 	"context"
+	"errors"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/hostobjects/sandboxpod"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/protocol/refusal"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/registry/sandboxclaim"
 )
 
@@ -37,6 +39,20 @@ func (a *acquisition) applySettings(fresh *sandbox.SandboxClaim, want *v1alpha1.
 	}
 	fresh.Spec.PublicPreviews = class.ToolServer != nil && class.ToolServer.PublicPreviews && !settings.PrivatePreviews
 	return nil
+}
+
+// checkStore refuses a new claim that is to be suspended at its end, if there is no store for its files. The claim
+// would keep its pod for the whole retention.
+func (a *acquisition) checkStore(ctx context.Context, fresh *sandbox.SandboxClaim, want *v1alpha1.SandboxSpec) error {
+	if want == nil || !want.Class.HasSnapshots() {
+		return nil
+	}
+	_, err := a.snapshotStore(ctx)
+	if errors.Is(err, snapshotapi.ErrNoStore) {
+		return refusal.New(v1alpha1.StatusReasonSnapshotsUnavailable, fresh.Name,
+			"the sandbox could not be suspended at its end, because %v", err)
+	}
+	return err
 }
 
 func (a *acquisition) namespaceLabels() map[string]string {

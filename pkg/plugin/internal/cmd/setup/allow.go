@@ -84,14 +84,14 @@ func (o *allowOptions) run(cmd *cobra.Command, args []string) error {
 	}
 	o.dropAllowed(g.bound)
 	if !cmd.Flags().Changed(transparentFlag) {
-		o.transparent = g.spec.TransparentNetwork
+		o.transparent = sandboxspec.WithDefaults(g.spec).HasTransparentNetwork()
 	}
 	wanted, err := o.connections(g.runtime.Name, o.name)
 	if err != nil || len(wanted)+len(passed) == 0 && !converts {
 		return err
 	}
 	class := *g.spec
-	class.TransparentNetwork = class.TransparentNetwork || converts
+	class.TransparentNetwork = new(o.transparent)
 	if err := checkTogether(&class, g.bound, wanted); err != nil {
 		return err
 	}
@@ -284,7 +284,7 @@ func (g *grant) makeTransparent() (changes []change) {
 		patch := fmt.Appendf(nil, `{"spec": {%q: true}}`, field)
 		changes = append(changes, change{object, client.RawPatch(types.MergePatchType, patch), done})
 	}
-	if !g.spec.TransparentNetwork {
+	if !sandboxspec.WithDefaults(g.spec).HasTransparentNetwork() {
 		ref := sandboxspec.ClassOf(g.declared)
 		set(g.class, "transparentNetwork", fmt.Sprintf("%s %s now has a transparent network", ref.Kind, ref.Name))
 	}

@@ -301,7 +301,7 @@ func (o *initOptions) run(cmd *cobra.Command, args []string) error {
 	if err := o.followExisting(cmd.Context(), cmd.Flags()); err != nil {
 		return err
 	}
-	network := &v1alpha1.SandboxClassSpec{TransparentNetwork: o.access.transparent}
+	network := &v1alpha1.SandboxClassSpec{TransparentNetwork: new(o.access.transparent)}
 	if err := checkTogether(network, nil, o.Connections); err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ func (o *initOptions) followExisting(ctx context.Context, flags *pflag.FlagSet) 
 		return fmt.Errorf("looking for an existing class: %w", err)
 	}
 	if !flags.Changed(transparentFlag) {
-		o.followExistingNetwork(ctx, class.Spec.TransparentNetwork || (o.Evaluations || o.Work) && err != nil)
+		o.followExistingNetwork(ctx, ptr.Deref(class.Spec.TransparentNetwork, true))
 	}
 	if !o.FullRoot && !o.Snapshots && !o.HasWorkspace() {
 		return nil
@@ -35,7 +35,7 @@ func (o *initOptions) followExisting(ctx context.Context, flags *pflag.FlagSet) 
 	}
 	if err == nil {
 		tools := ptr.Deref(class.Spec.ToolServer, v1alpha1.ToolServer{})
-		o.impliedOptions = impliedOptions{class.Spec.Hostname, tools.RemoveStaleLocks, tools.GitBaseline}
+		o.impliedOptions = impliedOptions{class.Spec.Hostname, ptr.Deref(tools.RemoveStaleLocks, false), ptr.Deref(tools.GitBaseline, false)}
 		return o.checkNoConversion(class)
 	}
 	o.impliedOptions = impliedOptions{RemoveStaleLocks: o.Snapshots, GitBaseline: o.TargetPath() != ""}
@@ -70,7 +70,7 @@ func (o *initOptions) checkNoConversion(class *v1alpha1.SandboxClass) error {
 		return fmt.Errorf(refusal, class.Name, "evaluations")
 	case o.FullRoot && !class.Spec.FullRoot:
 		return fmt.Errorf(refusal, class.Name, "full root")
-	case o.Snapshots && !class.Spec.Snapshots:
+	case o.Snapshots && !class.Spec.HasSnapshots():
 		return fmt.Errorf(refusal, class.Name, "snapshots")
 	case o.Work && class.Spec.Projects == nil:
 		return fmt.Errorf(refusal, class.Name, "projects")

@@ -98,7 +98,7 @@ func (r *Step) awaitClaim(ctx context.Context, w *step.Work, pod *corev1.Pod) er
 	if claim, ok := owner.(*v1alpha1.SandboxClaim); ok && claim.Status.Variables != nil {
 		sandboxpod.AwaitVariables(pod)
 	}
-	if w.Claim.Snapshot != nil && s.Spec.Class.Snapshots { // otherwise the restore fails the Sandbox
+	if w.Claim.Snapshot != nil && s.Spec.Class.HasSnapshots() { // otherwise the restore fails the Sandbox
 		sandboxpod.AwaitSnapshot(pod, w.Claim.Snapshot)
 	}
 	return err
