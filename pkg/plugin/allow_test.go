@@ -19,6 +19,7 @@ import (
 func withClass(t *testing.T) *world {
 	w := newWorld(t)
 	class, index := &v1alpha1.SandboxClass{ObjectMeta: named("class")}, &v1alpha1.Connection{ObjectMeta: named("index")}
+	class.Spec.ToolServer = &v1alpha1.ToolServer{}
 	class.Spec.Connections, index.Spec.Hosts = []v1alpha1.ClassConnection{{Role: "index"}}, []string{"index.example.com"}
 	w.runtime.Spec.Sandbox.Connections = []omniav1alpha1.ConnectionBinding{{Role: "index", Connection: "index"}}
 	w.registry.Spec.Sandboxes[0].ClassRef.Name, w.registry.Spec.Sandboxes[0].ClassRef.Kind = "class", "SandboxClass"
@@ -36,9 +37,9 @@ func (w *world) connections() []v1alpha1.Connection {
 func TestAllow_CreatesOffersAndBinds(t *testing.T) {
 	for flags, want := range map[string]string{
 		"index.example.com Files.example.com": `{hosts: [files.example.com]}`,
-		"--internet":                          `{allPublicHosts: true}`,
+		"--internet":                          `{allPublicHosts: true, transparent: true}`,
 		"a.example.com --own-credentials":     `{hosts: [a.example.com], clientCredentials: Keep}`,
-		"--transparent-network --tcp Index.example.com:22,db.example.com:22 --tcp db.example.com:22": `{
+		"--tcp Index.example.com:22,db.example.com:22 --tcp db.example.com:22": `{
 			tcp: [{host: index.example.com, port: 22}, {host: db.example.com, port: 22}]}`,
 		"*.example.org --secret s --port 8443": `{hosts: ["*.example.org"], port: 8443,
 			credentials: [{type: Bearer, secretRef: {name: s, key: token}, hosts: ["*.example.org"]}]}`,
@@ -154,51 +155,6 @@ func TestAllow_Refused_ChangesNothing(t *testing.T) {
 	}
 }
 
-func TestInit_WritesWhatItsFlagsSay(t *testing.T) {
-	code, said := newWorld(t).run(`init --root --workdir /a"b --memory 2Gi --disk 5Gi --allow a.example.com,b.example.com --secret s --internet`)
-	require.Zero(t, code, said)
-	var hosts, internet v1alpha1.Connection
-	var class v1alpha1.SandboxClass
-	var runtime omniav1alpha1.AgentRuntime
-	manifests := strings.Split(said, "\n---\n")
-	require.Len(t, manifests, 6)
-	for i, into := range map[int]any{0: &hosts, 1: &internet, 2: &class, 4: &runtime} {
-		require.NoError(t, yaml.UnmarshalStrict([]byte(manifests[i]), into), manifests[i])
-	}
-	assert.Equal(t, []string{"a.example.com", "b.example.com"}, hosts.Spec.Credentials[0].Hosts)
-	assert.True(t, internet.Spec.AllPublicHosts)
-	assert.True(t, class.Spec.RunsAsRoot())
-	assert.Equal(t, `/a"b`, class.Spec.WorkingDir)
-	assert.Equal(t, &v1alpha1.ToolServer{
-		Shell: "bash", MaxOutputBytes: 32 << 10, DefaultTimeoutSeconds: 50,
-		PreviewAddress: v1alpha1.PreviewAddressLocalhost,
-	}, class.Spec.ToolServer)
-	assert.Equal(t, "2Gi 5Gi", class.Spec.Resources.Limits.Memory().String()+" "+class.Spec.Filesystem.Scratch[0].SizeLimit.String())
-	assert.Equal(t, []v1alpha1.ClassConnection{{Role: hosts.Name}, {Role: internet.Name}}, class.Spec.Connections)
-	assert.Equal(t, []omniav1alpha1.ConnectionBinding{{Role: hosts.Name, Connection: hosts.Name}, {Role: internet.Name, Connection: internet.Name}},
-		runtime.Spec.Sandbox.Connections)
-
-	_, said = newWorld(t).run("init")
-	assert.NotContains(t, said, "kind: Connection", "the default stays closed")
-	omnia := newWorld(t)
-	omnia.served.Resources[0].APIResources[0].Kind = "PromptPack"
-	_, said = omnia.run("init --internet")
-	assert.Contains(t, said, "enabled: true\n    connections:\n      - {role: \"my-agent-internet\"")
-}
-
-func TestInit_BadFlags_AreNamed(t *testing.T) {
-	for flags, want := range map[string]string{
-		"--memory 512": `--memory is "512", which is less than 64Mi`, "--disk 1GB": `--disk is "1GB"`, "--workdir testbed": "--workdir: Invalid value",
-		"--allow 10.0.0.1": "must be a DNS name", "--secret s": "apply to named hosts",
-		"--pool -1": "--pool is -1: give a number from 1 to 1000", "--pool 1001": "--pool is 1001",
-	} {
-		w := newWorld(t)
-		_, said := w.run("init --apply " + flags)
-		assert.Contains(t, said, want)
-		assert.Empty(t, w.calls())
-	}
-}
-
 func TestShell_InAPodThatOffersIt_HasTheEnvironmentOfAnAgent(t *testing.T) {
 	w, pod := newWorld(t), &corev1.Pod{ObjectMeta: named("box-0")}
 	pod.Annotations = map[string]string{v1alpha1.AnnotationExec: "true"}
@@ -222,12 +178,4 @@ func TestShellAndCp_WaitUntilTheToolServerIsReady(t *testing.T) {
 			assert.Equal(t, !runs, strings.Contains(<-ended, "may not be isolated yet"), line)
 		}
 	}
-}
-
-func TestInit_WithAPool_LeavesRoomForIt(t *testing.T) {
-	_, said := newWorld(t).run("init --pool 3")
-	assert.Regexp(t, `(?s)maxConcurrent: 13\n.*kind: SandboxPool.*agentRuntimeRef: \{name: "my-agent"\}\n  sandbox: shell\n  replicas: 3\n$`, said)
-	_, said = newWorld(t).run("init")
-	assert.Contains(t, said, "maxConcurrent: 10\n")
-	assert.NotContains(t, said, "SandboxPool")
 }

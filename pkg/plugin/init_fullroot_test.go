@@ -2,6 +2,7 @@ package plugin
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -49,9 +50,7 @@ func (w *world) namespaceLabels() labelSet {
 
 // printedClass returns the class that init prints with these flags, once the server's own validation has accepted it.
 func printedClass(t *testing.T, flags string) *v1alpha1.SandboxClass {
-	w := newWorld(t)
-	inNamespace(labelSet{v1alpha1.LabelFullRoot: v1alpha1.FullRootAllowed})(w)
-	code, said := w.run("init " + flags)
+	code, said := emptyWorld(t).run("init " + flags)
 	require.Zero(t, code, said)
 	_, manifests, _ := strings.Cut(said, "# What a sandbox runs.")
 	text, _, _ := strings.Cut("#"+manifests, "\n---\n")
@@ -81,7 +80,7 @@ func TestInit_FullRoot_LeavesTheImageAsItIs(t *testing.T) {
 	assert.Nil(t, class.Spec.AllowedSettings)
 	assert.Empty(t, class.Spec.Env)
 	assertYAML(t, `{requests: {cpu: 50m, memory: 256Mi, ephemeral-storage: 256Mi}, `+
-		`limits: {cpu: "1", memory: 2Gi, ephemeral-storage: 10Gi}}`, class.Spec.Resources)
+		`limits: {cpu: "1", memory: 2Gi, ephemeral-storage: 8Gi}}`, class.Spec.Resources)
 
 	small := printedClass(t, "--full-root --disk 100Mi --memory 512Mi").Spec.Resources
 	assert.Equal(t, "512Mi", small.Limits.Memory().String())
@@ -94,22 +93,15 @@ func TestInit_FullRootForE2B_HasSudo_AndNoVolume(t *testing.T) {
 	assert.Equal(t, &v1alpha1.ClassUser{Name: "user", Sudo: true}, class.Spec.User)
 	assert.Nil(t, class.Spec.Filesystem)
 	assert.Empty(t, class.Spec.Env)
-
-	_, said := newWorld(t).run("init --full-root --e2b")
-	assert.NotContains(t, said, "PersistentVolumeClaim")
-	assert.Contains(t, said, "cannot be paused")
-	_, said = newWorld(t).run("init --e2b")
-	assert.Contains(t, said, "PersistentVolumeClaim")
-	assert.NotContains(t, said, "cannot be paused")
 }
 
 func TestInit_AllowedSettings_FollowTheFlags(t *testing.T) {
-	const images, own = "--images example.com/a/*", `{cpu: "1", memory: 512Mi}`
+	const images, own = "--images example.com/a/*", `{cpu: "1", memory: 2Gi, ephemeral-storage: 8Gi}`
 	for flags, want := range map[string]struct{ allowed, limits string }{
 		images + ",example.org": {`{images: [example.com/a/*, example.org], maxCPU: "4", maxMemory: 8Gi, maxDisk: 20Gi}`, own},
 		"--max-memory 2Gi":      {`{maxMemory: 2Gi}`, own},
 		images + " --memory 16Gi --max-cpu 8": {
-			`{images: [example.com/a/*], maxCPU: "8", maxMemory: 16Gi, maxDisk: 20Gi}`, `{cpu: "1", memory: 16Gi}`,
+			`{images: [example.com/a/*], maxCPU: "8", maxMemory: 16Gi, maxDisk: 20Gi}`, `{cpu: "1", memory: 16Gi, ephemeral-storage: 8Gi}`,
 		},
 		"--full-root --max-cpu 500m --max-disk 2Gi": {
 			`{maxCPU: 500m, maxDisk: 2Gi}`, `{cpu: 500m, memory: 2Gi, ephemeral-storage: 2Gi}`,
@@ -125,19 +117,19 @@ func TestInit_AllowedSettings_FollowTheFlags(t *testing.T) {
 
 func TestInit_FullRoot_BadFlags_CreateNothing(t *testing.T) {
 	for flags, want := range map[string]string{
-		"--root":                        "--root and --full-root cannot be combined",
+		"--root --e2b":                  "--e2b and --root cannot be combined",
 		"a --name b":                    "either as an argument or as --name",
 		"--images=":                     "--images is empty",
-		"--images python":               `the pattern "python": must begin with a registry's host`,
-		"--images example.com,*":        `the pattern "*"`,
-		"--images example.com/*/a":      `the pattern "example.com/*/a"`,
-		"--images example.com,":         `the pattern ""`,
+		"--images python":               `images[0]: Invalid value: "python": must begin with a registry's host`,
+		"--images example.com,*":        `Invalid value: "*"`,
+		"--images example.com/*/a":      `Invalid value: "example.com/*/a"`,
+		"--images example.com,":         `Invalid value: ""`,
 		"--max-cpu 4cores":              `--max-cpu is "4cores", which must be a number of CPUs: did you mean 4?`,
 		"--max-cpu 0":                   "must be at least 50m",
 		"--max-memory 8":                "did you mean 8Gi?",
-		"--max-disk=":                   `--max-disk is ""`,
+		"--max-disk=":                   "--max-disk is empty",
 		"--disk 30Gi --max-disk 20Gi":   "--disk is 30Gi, which is more than --max-disk of 20Gi",
-		"--images " + tooManyPatterns(): "--images has 65 patterns",
+		"--images " + tooManyPatterns(): "images: Too many: 65",
 	} {
 		w := newWorld(t)
 		code, said := w.run("init --apply --full-root " + flags)
@@ -156,8 +148,7 @@ func TestInit_FullRoot_SeesToTheNamespace(t *testing.T) {
 	unreadable := func(w *world) { w.unreadable = map[string]error{"Namespace": denied} }
 	existing := func(fullRoot bool) func(*world) {
 		return func(w *world) {
-			class := &v1alpha1.SandboxClass{ObjectMeta: named("my-agent-shell")}
-			class.Spec.FullRoot = fullRoot
+			class := printedClass(t, fmt.Sprint("--full-root=", fullRoot))
 			w.others = append(w.others, class)
 		}
 	}
@@ -169,31 +160,35 @@ func TestInit_FullRoot_SeesToTheNamespace(t *testing.T) {
 		labels  labelSet
 		says    string
 	}{
-		"a new one":           {asIs, true, allowed, "namespace/agents created.*baseline"},
-		"an existing one":     {inNamespace(baseline), true, allowed, "namespace/agents labelled sandbox.omnia/full-root=allowed"},
+		"a new one":           {asIs, true, allowed, "Namespace agents created.*baseline"},
+		"an existing one":     {inNamespace(baseline), true, allowed, "Namespace agents labelled sandbox.omnia/full-root=allowed"},
 		"one without a level": {inNamespace(nil), true, labelSet{v1alpha1.LabelFullRoot: "allowed"}, "labelled"},
-		"a second run":        {allOf(inNamespace(allowed), existing(true), fails("patch", denied)), true, allowed, "already allows"},
+		"a second run":        {allOf(inNamespace(allowed), existing(true), fails("patch", denied)), true, allowed, "ToolRegistry"},
 		"no right to label": {
 			allOf(inNamespace(baseline), fails("patch", denied)), true, baseline, "administrator runs:\n  " + command + "\n",
 		},
-		"no right to read": {allOf(inNamespace(baseline), unreadable), true, baseline, "must run:\n  " + command + "\n"},
+		"no right to read": {allOf(inNamespace(baseline), unreadable, fails("patch", denied)), true, baseline, "runs:\n  " + command + "\n"},
 		"no right to create": {
 			fails("create", denied), false, nil, "kubectl create namespace agents\n  " + command + " " + enforce + "=baseline",
 		},
 		"a broken connection": {
-			allOf(inNamespace(baseline), fails("patch", errors.New("EOF"))), false, baseline, "labelling namespace agents: EOF",
+			allOf(inNamespace(baseline), fails("patch", errors.New("EOF"))), false, baseline, "nothing was changed: EOF",
 		},
 		"a restricted one": {
 			inNamespace(restricted), false, restricted, "enforces the restricted.*\n  " + command + " " + enforce + "=baseline",
 		},
-		"a class without full root": {allOf(inNamespace(baseline), existing(false)), false, baseline, "does not convert a class"},
+		"a class that would stop working": {
+			allOf(inNamespace(baseline), existing(false), fails("patch", denied)), false, baseline,
+			"nothing was changed.*\nAsk an administrator to run:\n  " + command,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
+			w := emptyWorld(t)
+			w.others = nil
 			tt.change(w)
 			code, said := w.run("init --full-root --apply")
 			assert.Equal(t, tt.applies, code == 0, said)
-			assert.Equal(t, tt.applies, strings.Contains(w.calls(), "kubectl apply"))
+			assert.Equal(t, tt.applies, strings.Contains(said, "AgentRuntime my-agent created"))
 			assert.Regexp(t, tt.says, said)
 			assert.Equal(t, tt.labels, w.namespaceLabels())
 		})
@@ -206,25 +201,16 @@ func TestInit_FullRootWithoutApply_NamesTheLabel_AndChangesNothing(t *testing.T)
 		inNamespace(labelSet{enforce: level})(w)
 		code, said := w.run("init --full-root")
 		assert.Zero(t, code)
-		assert.Contains(t, said, "\n#   kubectl label --overwrite namespace agents sandbox.omnia/full-root=allowed\n")
+		assert.Contains(t, said, "\n  kubectl label --overwrite namespace agents sandbox.omnia/full-root=allowed")
 		assert.NotContains(t, said, "kind: Namespace")
 		assert.Equal(t, warns, strings.Contains(said, "Warning: namespace agents enforces the restricted"))
 		assert.Equal(t, labelSet{enforce: level}, w.namespaceLabels())
 	}
 }
 
-func TestInit_FullRootWithoutApply_PrintsNothingThatWouldConvertAClass(t *testing.T) {
-	w := newWorld(t)
-	w.others = append(w.others, &v1alpha1.SandboxClass{ObjectMeta: named("my-agent-shell")})
-	code, said := w.run("init --full-root")
-	assert.Equal(t, 1, code)
-	assert.Contains(t, said, "does not convert a class")
-	assert.NotContains(t, said, "fullRoot: true")
-}
-
 func TestInit_ImagesWithoutFullRoot_LeavesTheNamespaceAlone(t *testing.T) {
-	w := newWorld(t)
-	inNamespace(labelSet{enforce: "restricted"})(w)
+	w := emptyWorld(t)
+	w.others[len(w.others)-1].SetLabels(labelSet{enforce: "restricted"})
 	code, said := w.run("init --images example.com --apply")
 	assert.Zero(t, code)
 	assert.NotContains(t, said, "full")
@@ -258,7 +244,7 @@ func TestInit_GatewayOnly_IsOptIn(t *testing.T) {
 
 func TestInit_Evaluations_ReservesOneCPUAndPermitsMuch_OnceANetworkIsChosen(t *testing.T) {
 	spec := printedClass(t, "--evaluations --internet").Spec
-	assert.True(t, spec.Evaluations && spec.FullRoot && spec.Snapshots && spec.GatewayOnly)
+	assert.True(t, spec.Evaluations && spec.FullRoot && spec.HasSnapshots() && spec.GatewayOnly)
 	assertYAML(t, `{requests: {cpu: "1", memory: 256Mi, ephemeral-storage: 256Mi}, `+
 		`limits: {cpu: "8", memory: 16Gi, ephemeral-storage: 50Gi}}`, spec.Resources)
 	assertYAML(t, `{images: [docker.io/*], maxCPU: "16", maxMemory: 64Gi, maxDisk: 100Gi, groups: true}`,
@@ -273,39 +259,12 @@ func TestInit_Evaluations_ReservesOneCPUAndPermitsMuch_OnceANetworkIsChosen(t *t
 	for flags, want := range map[string]string{
 		"":                           "needs a choice of network",
 		"--internet --no-network":    "give one of them",
-		"--internet --cpu-request 9": "more than the class's CPU limit of 8",
+		"--internet --cpu-request 9": "must not be above the limit 8",
 		"--internet --cpu-request x": `--cpu-request is "x"`,
-		"--internet --e2b":           "--evaluations and --e2b cannot be combined",
+		"--internet --e2b":           "--e2b and --evaluations cannot be combined",
 	} {
 		code, said := newWorld(t).run("init --evaluations " + flags)
 		assert.NotZero(t, code)
 		assert.Contains(t, said, want)
 	}
-}
-
-func TestInit_Evaluations_KeepsWhetherAnExistingClassPermitsGroups(t *testing.T) {
-	for _, permits := range []bool{true, false} {
-		w, class := newWorld(t), &v1alpha1.SandboxClass{ObjectMeta: named("my-agent-shell")}
-		class.Spec = printedClass(t, "--evaluations --no-network").Spec
-		class.Spec.AllowedSettings.Groups = permits
-		w.others = append(w.others, class)
-		_, said := w.run("init --evaluations --no-network")
-		assert.Equal(t, permits, strings.Contains(said, "groups: true"))
-		_, said = w.run("init --evaluations --no-network --groups")
-		assert.Regexp(t, "(?s)groups: true.*maxInstances: 16.*maxPerSession: 16", said)
-	}
-}
-
-func TestInit_ImpliedOptions_AreOnlyForNewClasses(t *testing.T) {
-	spec := printedClass(t, "--snapshots").Spec
-	assert.Equal(t, "sandbox", spec.Hostname)
-	assert.True(t, spec.ToolServer.RemoveStaleLocks)
-	assert.True(t, printedClass(t, "--project shop").Spec.ToolServer.GitBaseline)
-
-	w := newWorld(t)
-	existing := v1alpha1.SandboxClassSpec{Snapshots: new(true), Hostname: "own"}
-	w.others = append(w.others, &v1alpha1.SandboxClass{ObjectMeta: named("my-agent-shell"), Spec: existing})
-	_, said := w.run("init --snapshots")
-	assert.Contains(t, said, `hostname: "own"`)
-	assert.NotContains(t, said, "removeStaleLocks")
 }

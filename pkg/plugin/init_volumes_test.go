@@ -27,25 +27,24 @@ func TestInit_VolumesAndGPUs_RefusesBadFlags(t *testing.T) {
 		"--volume data:relative":            "an absolute path",
 		"--volume a --volume a":             "names a twice",
 		"--volume a:/work/a":                "overlaps /work",
-		"--volume a:rw --e2b":               "beside filesystem.workspace",
+		"--volume a:rw --work":              "beside filesystem.workspace",
 		"--volume workspace-agents-content": "the workspace volume",
 		"--image-volume a":                  "add the image",
 		"--image-volume a:rw=example.com/a": "always read-only",
-		"--max-gpus 65":                     "from 1 to 64",
+		"--max-gpus 65":                     "from 0 to 64",
 		"--gpu-resource amd.com/gpu":        "needs --max-gpus",
 		"--max-gpus 1 --gpu-resource gpu":   "must be an extended resource",
 	} {
-		code, said := newWorld(t).run("init " + flags)
+		code, said := emptyWorld(t).run("init " + flags)
 		assert.NotZero(t, code, flags)
 		assert.Contains(t, said, want, flags)
 	}
 }
 
 func TestInit_Volume_NeitherPrintsAnExistingClaimNorChangesItsLabel(t *testing.T) {
-	w := newWorld(t)
+	w := emptyWorld(t)
 	claim := &corev1.PersistentVolumeClaim{ObjectMeta: named("data")}
 	claim.Labels = labelSet{v1alpha1.LabelMount: "ReadOnly"}
-	inNamespace(nil)(w)
 	w.others = append(w.others, claim)
 	_, said := w.run("init --volume data:rw")
 	assert.NotContains(t, said, "kind: PersistentVolumeClaim")

@@ -10,14 +10,15 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-func TestInit_Work_HasProjectsWithHomes_AndATransparentNetwork(t *testing.T) {
+func TestInit_Work_HasProjectsWithHomes(t *testing.T) {
 	class := printedClass(t, "--work")
 	assert.Equal(t, "work-shell", class.Name)
 	assertYAML(t, "{homePath: /home/sandbox}", class.Spec.Projects)
 	assertYAML(t, "[{name: HOME, value: /home/sandbox}]", class.Spec.Env)
-	assert.True(t, class.Spec.TransparentNetwork && class.Spec.GatewayOnly && class.Spec.ToolServer.GitBaseline)
+	assert.True(t, class.Spec.GatewayOnly)
 	_, said := newWorld(t).run("init team --work")
-	assert.Contains(t, said, `targetPath: "folders/team"`)
+	assert.Contains(t, said, "targetPath: folders/team")
+	assert.NotContains(t, said, "SandboxPool")
 	assert.NotContains(t, said, "SandboxProject")
 }
 
@@ -65,7 +66,9 @@ func TestInit_API_StoresTheKey_AndNeverPrintsIt(t *testing.T) {
 			code, said := w.run("init --work --apply --api openai " + tt.flags)
 			require.Zero(t, code, said)
 			assert.NotContains(t, said+w.calls(), "s3cret")
-			assert.Equal(t, 1, strings.Count(said, "secretRef"), "only the API gets the key")
+			for _, c := range w.connections() {
+				assert.Equal(t, c.Name == "work-openai", len(c.Spec.Credentials) > 0, "only the API gets the key")
+			}
 			require.NoError(t, w.objects.Get(t.Context(), client.ObjectKeyFromObject(secret), secret))
 			assert.Equal(t, tt.want, string(secret.Data["token"]))
 		})
@@ -97,7 +100,7 @@ func TestInit_WorkOrAPI_BadInput_ChangesNothing(t *testing.T) {
 		assert.NotZero(t, code, tt.flags)
 		assert.Contains(t, said, tt.want, tt.flags)
 		assert.NotContains(t, said, "s3cret", tt.flags)
-		assert.Empty(t, w.calls(), tt.flags)
+		assert.Empty(t, w.connections(), tt.flags)
 	}
 }
 

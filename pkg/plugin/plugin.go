@@ -14,6 +14,7 @@ import (
 	"io"
 	"os/exec"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -115,7 +116,9 @@ func shortenHelp(root *cobra.Command) {
 	root.PersistentFlags().VisitAll(func(flag *pflag.Flag) {
 		flag.Hidden = !slices.Contains([]string{"namespace", "context", "kubeconfig"}, flag.Name)
 	})
-	root.SetUsageTemplate(root.UsageTemplate() +
+	const flags = "Flags:\n{{.LocalFlags.FlagUsages | trimTrailingWhitespaces}}"
+	grouped := "{{with .Annotations." + cli.FlagsAnnotation + "}}{{trimTrailingWhitespaces .}}{{else}}" + flags + "{{end}}"
+	root.SetUsageTemplate(strings.Replace(root.UsageTemplate(), flags, grouped, 1) +
 		"kubectl's other flags for the connection, such as --as and --token, work too.\n")
 }
 

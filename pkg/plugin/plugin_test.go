@@ -34,7 +34,6 @@ func TestCommands(t *testing.T) {
 		acquire, release = "acquire my-agent shell/default; ", "release my-agent-"
 		execute          = "touch a; kubectl exec --container=sandbox --stdin box-0 -- "
 		anyShell         = "/bin/sh -c command -v bash >/dev/null && exec bash || exec /bin/sh"
-		apply            = "kubectl apply --server-side --field-manager=kubectl-sandbox --filename=-"
 	)
 	no := apierrors.NewBadRequest("no")
 	for line, tt := range map[string]struct {
@@ -71,8 +70,7 @@ func TestCommands(t *testing.T) {
 		"mcp --attached":            {asIs, 1, "", "--attached needs --listen"},
 		"mcp --listen nowhere":      {asIs, 1, "", "give --listen a free port"},
 		"version --client":          {asIs, 0, "", `^Client Version: v\d+\.\d+\.\d+\n$`},
-		"init --image b --name n":   {asIs, 0, "", `(?s)image: "b".*kind: ToolRegistry.*kind: AgentRuntime.*"n-facade"\n$`},
-		"init --apply":              {func(w *world) { w.served.Resources[0].APIResources[0].Kind = "PromptPack" }, 0, apply, `(?s)cluster has Omnia.*512Mi"}\n$`},
+		"init --image b --name n":   {asIs, 0, "", `(?s)image: b\n.*kind: ToolRegistry.*kind: AgentRuntime.*n-facade\n`},
 		"__complete why a":          {asIs, 0, "", "^a\n"},
 		"__complete run s":          {asIs, 0, "", "^shell\n"},
 		"__complete run --runtime=": {asIs, 0, "", "^my-agent\n"},

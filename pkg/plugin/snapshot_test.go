@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -140,38 +139,5 @@ func TestSnapshotCommands(t *testing.T) {
 			assert.Equal(t, tt.calls, w.calls())
 			assert.Regexp(t, tt.says, said)
 		})
-	}
-}
-
-func TestInit_Snapshots_CombinesWithOtherFlags_AndWritesNoWorkspace(t *testing.T) {
-	for _, flags := range []string{"", "--root", "--e2b", "--full-root", "--full-root --e2b --pool 2 --images example.com/*"} {
-		class := printedClass(t, "--snapshots "+flags)
-		assert.True(t, class.Spec.Snapshots, flags)
-		if class.Spec.Filesystem != nil {
-			assert.Nil(t, class.Spec.Filesystem.Workspace, flags)
-		}
-	}
-	assert.False(t, printedClass(t, "").Spec.Snapshots)
-	assert.Equal(t, "/home/user", printedClass(t, "--snapshots --e2b").Spec.Filesystem.Scratch[0].MountPath,
-		"commands start in the first volume")
-
-	for _, flags := range []string{"--e2b", "--e2b --full-root"} {
-		code, said := newWorld(t).run("init --snapshots " + flags)
-		require.Zero(t, code, said)
-		assert.NotContains(t, said, "PersistentVolumeClaim")
-		assert.NotContains(t, said, "cannot be paused")
-	}
-}
-
-func TestInit_Snapshots_ConvertsNoClass(t *testing.T) {
-	for _, hasSnapshots := range []bool{false, true} {
-		w := newWorld(t)
-		class := &v1alpha1.SandboxClass{ObjectMeta: named("my-agent-shell")}
-		class.Spec.Snapshots = new(hasSnapshots)
-		w.others = append(w.others, class)
-		code, said := w.run("init --snapshots --apply")
-		assert.Equal(t, hasSnapshots, code == 0, said)
-		assert.Equal(t, hasSnapshots, w.calls() != "")
-		assert.Equal(t, !hasSnapshots, strings.Contains(said, "exists without snapshots"))
 	}
 }

@@ -99,7 +99,7 @@ func TestWorkspaceCommands(t *testing.T) {
 		"review typo":                     {asIs, 1, "", `no proposal or project "typo"`},
 		"project push . typo":             {asIs, 1, "", `no SandboxProject "typo"`},
 		"init --project Shop":             {asIs, 1, "", `--project is "Shop"`},
-		"init --project shop --full-root": {asIs, 1, "", "--project and --full-root cannot be combined"},
+		"init --project shop --full-root": {asIs, 1, "", "workspace: Forbidden: cannot be combined with fullRoot"},
 		"sync interrupted": {func(w *world) {
 			w.promoted.Phase, w.answers["sync"] = "Running", func() error { w.interrupt(); return nil }
 		}, 130, "sync interrupted" + plain, `^Running: shop-2\n.*kubectl get pver shop-2 -n agents`},

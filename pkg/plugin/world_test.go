@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	authenticationv1 "k8s.io/api/authentication/v1"
 	authorizationv1 "k8s.io/api/authorization/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -48,6 +49,7 @@ type world struct {
 	objects  client.Client // as the last command line has left them
 	served   *doctortest.Discovery
 	stdin    string
+	lasting  bool           // each command line finds what the last one has left
 	host     string         // of the API server's proxy
 	rest     rest.Interface // nil unless a test needs diffs
 
@@ -85,9 +87,9 @@ func newWorld(t *testing.T) *world {
 	return w
 }
 
-// run runs a command line, and gives its exit code and all that it printed.
-func (w *world) run(line string) (int, string) {
-	objects := fake.NewClientBuilder().WithScheme(cluster.Scheme()).
+// newStore returns the cluster's objects, as the test has prepared them.
+func (w *world) newStore() client.Client {
+	return fake.NewClientBuilder().WithScheme(cluster.Scheme()).
 		WithObjects(append(w.others, w.claim, w.runtime, w.registry)...).
 		WithIndex(&corev1.Event{}, "involvedObject.name", func(event client.Object) []string {
 			return []string{cmp.Or(event.(*corev1.Event).InvolvedObject.Name, "box-0")}
@@ -107,6 +109,13 @@ func (w *world) run(line string) (int, string) {
 					review.Status.Allowed = !w.forbidden
 					return nil
 				}
+				if review, ok := o.(*authenticationv1.SelfSubjectReview); ok {
+					review.Status.UserInfo.Username = "o'neil"
+					return nil
+				}
+				if answer := w.answers["create "+reflect.TypeOf(o).Elem().Name()]; answer != nil {
+					return answer()
+				}
 				if answer := w.answers["create"]; answer != nil {
 					return answer()
 				}
@@ -118,7 +127,10 @@ func (w *world) run(line string) (int, string) {
 				}
 				return c.Patch(ctx, o, patch, opts...)
 			},
-			Delete: func(_ context.Context, _ client.WithWatch, o client.Object, _ ...client.DeleteOption) error {
+			Delete: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.DeleteOption) error {
+				if w.lasting {
+					return c.Delete(ctx, o, opts...)
+				}
 				return w.call("delete", o.GetName())
 			},
 			List: func(ctx context.Context, c client.WithWatch, into client.ObjectList, opts ...client.ListOption) error {
@@ -131,11 +143,17 @@ func (w *world) run(line string) (int, string) {
 				return cmp.Or(w.unreadable[reflect.TypeOf(into).Elem().Name()], c.Get(ctx, key, into))
 			},
 		}).Build()
-	w.objects = objects
+}
+
+// run runs a command line, and gives its exit code and all that it printed.
+func (w *world) run(line string) (int, string) {
+	if !w.lasting || w.objects == nil {
+		w.objects = w.newStore()
+	}
 	var out strings.Builder
 	c := &cluster.Client{
 		Namespace: "agents", Config: &rest.Config{Host: w.host}, Clock: w.clock,
-		Objects: objects, Actions: w, Discovery: w.served,
+		Objects: w.objects, Actions: w, Discovery: w.served,
 	}
 	f := &cli.Factory{Streams: genericiooptions.IOStreams{Out: &out, ErrOut: &out}}
 	f.Streams.In = strings.NewReader(w.stdin)

@@ -129,7 +129,7 @@ rules:
     resources: [sandboxprojects/push, sandboxprojects/pull, projectversions/proxy]
     verbs: [create]
 ---
-# For whoever may set the rules of a namespace's projects. No other role includes it, because it can lift the need for approval.
+# For whoever may set the rules of a namespace's projects. No other role can change them, because that can lift the need for approval.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -153,6 +153,34 @@ rules:
   - apiGroups: [sandbox.omnia]
     resources: [sandboxclasses, connections]
     verbs: [get, list, watch, create, update, patch, delete]
+---
+# For whoever runs kubectl sandbox init and allow in a namespace. A model's key also takes the right to write Secrets, which edit has.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: omnia-sandboxes:setup
+  labels:
+    app.kubernetes.io/part-of: omnia-sandboxes
+rules:
+  - apiGroups: [sandbox.omnia]
+    resources: [sandboxclasses, connections]
+    verbs: [get, create, patch]
+  - apiGroups: [sandbox.omnia]
+    resources: [sandboxpools]
+    verbs: [list, create, patch, delete]
+  - apiGroups: [sandbox.omnia]
+    resources: [sandboxprojects]
+    verbs: [get, create]
+  # A change must leave them usable.
+  - apiGroups: [sandbox.omnia]
+    resources: [sandboxsnapshots]
+    verbs: [list]
+  - apiGroups: [omnia.altairalabs.ai]
+    resources: [agentruntimes, toolregistries]
+    verbs: [get, list, create, patch]
+  - apiGroups: [""]
+    resources: [serviceaccounts, persistentvolumeclaims]
+    verbs: [get, create]
 ---
 # For whoever may let programs outside the cluster use the sandboxes of a namespace. A key outlives its creator's rights, so no other role
 # includes this one. Creating a key also takes the verb acquire on its AgentRuntime, which omnia-sandboxes:operator has.

@@ -5,11 +5,7 @@ metadata:
   name: shell-online
 spec:
   image: sandbox.omnia/curl:dev
-  toolServer:
-    shell: bash
-    maxOutputBytes: 32768
-    defaultTimeoutSeconds: 50
-    previewAddress: Localhost
+  toolServer: {}
   connections:
     - role: tickets
       required: true

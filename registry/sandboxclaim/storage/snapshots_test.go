@@ -16,6 +16,7 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle"
 	"github.com/altairalabs/omnia-sandboxes/internal/decision/lifecycle/sandboxspec"
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/snapshotapi"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/access"
 	"github.com/altairalabs/omnia-sandboxes/internal/server/txn"
 	"github.com/altairalabs/omnia-sandboxes/registry/internal/callers"
@@ -299,6 +300,13 @@ func TestASnapshot_GrantsNothingThatTodaysClassDenies(t *testing.T) {
 	refused{403, "SettingNotPermitted", "allowedSettings.images"}.require(t, restore(sandbox.SandboxSettings{}))
 }
 
+func TestSuspendAtEnd_WithoutAStore_IsRefused(t *testing.T) {
+	w := withSnapshotOrigin(t, sandbox.SandboxSettings{})
+	w.storeErr = snapshotapi.ErrNoStore
+	_, err := w.acquire(w.agent(), anyClaim, acquireWith("new", sandbox.SandboxSettings{SuspendAtEnd: true}))
+	refused{422, "SnapshotsUnavailable", "the snapshot store is not installed"}.require(t, err)
+}
+
 func TestASnapshot_WhoseImageHasGone_SaysThatItNeedsIt(t *testing.T) {
 	w := withSnapshotOrigin(t, sandbox.SandboxSettings{})
 	w.taken("one", "base")
@@ -311,14 +319,12 @@ func TestASnapshot_WhoseImageHasGone_SaysThatItNeedsIt(t *testing.T) {
 func TestAFreeSandbox_IsTakenForASnapshot_ButTheClaimWaitsForTheRestore(t *testing.T) {
 	w := withSnapshotOrigin(t, sandbox.SandboxSettings{})
 	id := w.taken("one", "")
-	w.stands("free", func(spec *sandbox.SandboxSpec) {
-		spec.Class.FullRoot = true
-		spec.Class.Snapshots = new(true)
-		spec.Class.ToolServer = &sandbox.ToolServer{PublicPreviews: true}
-		spec.Class.GPUs = &sandbox.ClassGPUs{Resource: "example.com/gpu", Max: 1}
-	})
 	class, _, _ := w.config.Classes(t.Context(), namespace, v1alpha1.ClassReference{}, txn.FromStore)
 	v1alpha1.SetDefaults_SandboxClassSpec(class)
+	pooled, _ := sandboxspec.Resolve(class, sandboxspec.Request{}, sandboxspec.Environment{})
+	w.stands("free", func(spec *sandbox.SandboxSpec) {
+		require.NoError(t, v1alpha1.Convert_v1alpha1_SandboxClassSpec_To_sandbox_SandboxClassSpec(&pooled.Class, &spec.Class, nil))
+	})
 
 	claim := startsFrom(w, acquireWith("new", sandbox.SandboxSettings{Snapshot: id}))
 	assert.Equal(t, claim.UID, w.boundTo("free"))

@@ -26,6 +26,8 @@ func texts(list corev1.ResourceList) map[corev1.ResourceName]string {
 
 func TestResolve_AppliesImageAndSize_AndLeavesTheClassAlone(t *testing.T) {
 	class := fixture.PermissiveClass()
+	class.ToolServer = &v1alpha1.ToolServer{}
+	unchanged := class.DeepCopy()
 	spec, verdict := resolveWith(class, fixture.Settings{
 		Image: "registry.example.com/team-a/x", CPU: fixture.Quantity("4"), Memory: fixture.Quantity("2Gi"), Disk: fixture.Quantity("10Gi"),
 	})
@@ -36,9 +38,9 @@ func TestResolve_AppliesImageAndSize_AndLeavesTheClassAlone(t *testing.T) {
 	assert.Equal(t, amounts{"cpu": "200m", "memory": "256Mi", "ephemeral-storage": "0"}, texts(spec.Class.Resources.Requests))
 	assert.Equal(t, "10Gi", spec.Class.Filesystem.Scratch[0].SizeLimit.String())
 	assert.Equal(t, "64Mi", spec.Class.Filesystem.Scratch[1].SizeLimit.String())
-	assert.Equal(t, v1alpha1.ScratchVolume{Name: v1alpha1.ReservedScratchName, MountPath: "/tmp", SizeLimit: *fixture.Quantity("10Gi")},
-		spec.Class.Filesystem.Scratch[2])
-	assert.Equal(t, fixture.PermissiveClass(), class)
+	tmp := spec.Class.Filesystem.Scratch[2]
+	assert.Equal(t, "/tmp 10Gi", tmp.MountPath+" "+tmp.SizeLimit.String())
+	assert.Equal(t, unchanged, class)
 
 	class.FullRoot = true
 	assert.Len(t, WithSettings(class, fixture.Settings{Disk: fixture.Quantity("10Gi")}).Filesystem.Scratch, 2, "no volume covers the image's /tmp")

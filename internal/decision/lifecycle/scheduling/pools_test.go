@@ -216,7 +216,8 @@ func TestPools_AnotherToolsImage_FreeSandboxesAreStillBound_AndReplaced(t *testi
 	class, pool := fixture.PlainClass.DeepCopy(), poolOf(1)
 	class.ToolServer = &v1alpha1.ToolServer{}
 	pool.Class = class
-	old := free("old", func(s *v1alpha1.Sandbox) { s.Spec.Class, s.Spec.ToolsImage = *class, "tools:1" })
+	resolved, _ := sandboxspec.Resolve(class, sandboxspec.Request{}, sandboxspec.Environment{})
+	old := free("old", func(s *v1alpha1.Sandbox) { s.Spec.Class, s.Spec.ToolsImage = resolved.Class, "tools:1" })
 	p := Capacity{Runtime: ceilings(9, 3), Sandboxes: []*v1alpha1.Sandbox{old}, Pools: []Pool{pool}, Now: fixture.Now, ToolsImage: "tools:2",
 		Classes: Classes{{}: class}}
 	plan := p.Decide().Pools[0]

@@ -75,10 +75,10 @@ func (s *Flags) Parse(flags *pflag.FlagSet) (*v1alpha1.SandboxSettings, error) {
 		out.CPU, cpuErr = ParseCPU("--cpu", s.cpu, validation.MinCPU)
 	}
 	if flags.Changed("memory") {
-		out.Memory, memoryErr = parseSize("--memory", s.memory, validation.MinSize)
+		out.Memory, memoryErr = ParseSize("--memory", s.memory, validation.MinSize)
 	}
 	if flags.Changed("disk") {
-		out.Disk, diskErr = parseSize("--disk", s.disk, validation.MinSize)
+		out.Disk, diskErr = ParseSize("--disk", s.disk, validation.MinSize)
 	}
 	if err := cmp.Or(envErr, imageErr, cpuErr, memoryErr, diskErr); err != nil {
 		return nil, err

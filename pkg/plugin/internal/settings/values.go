@@ -34,18 +34,13 @@ func ParseVolume(flag, value string) (v1alpha1.VolumeMount, error) {
 	return v1alpha1.VolumeMount{Name: match[1], MountPath: match[2], Access: accesses[match[3]]}, nil
 }
 
-func parseSize(flag, value string, least resource.Quantity) (*resource.Quantity, error) {
+// ParseSize parses the value of a flag for memory or disk.
+func ParseSize(flag, value string, least resource.Quantity) (*resource.Quantity, error) {
 	size, err := units.ParseSize(value, least)
 	if err != nil {
 		return nil, fmt.Errorf("%s is %q, which %w", flag, value, err)
 	}
 	return &size, nil
-}
-
-// CheckSize validates the value of a flag for memory or disk.
-func CheckSize(flag, value string, least resource.Quantity) error {
-	_, err := parseSize(flag, value, least)
-	return err
 }
 
 // ParseCPU parses the value of a flag for CPUs.

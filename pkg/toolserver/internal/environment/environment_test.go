@@ -36,7 +36,9 @@ func TestEnvironment_AddsWhatProgramsNeed_AndTheImageWins(t *testing.T) {
 		}, []string{"APT_CONFIG", "TAR_OPTIONS"}},
 		"root": {root, "", []string{
 			"APT_CONFIG=" + settings + "/apt.conf", "TAR_OPTIONS=--no-same-owner", "GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=safe.directory",
+			"PIP_BREAK_SYSTEM_PACKAGES=1",
 		}, nil},
+		"full root": {account{name: "root", capable: true}, "", []string{"PIP_BREAK_SYSTEM_PACKAGES=1"}, []string{"GIT_CONFIG_COUNT"}},
 		"a user's own": {user, "PATH=/none USER=a GIT_CONFIG_COUNT=1 PIP_BREAK_SYSTEM_PACKAGES=0", []string{
 			"USER=a", "GIT_CONFIG_COUNT=2", "GIT_CONFIG_KEY_1=safe.directory", "PIP_BREAK_SYSTEM_PACKAGES=0",
 		}, []string{"GIT_CONFIG_KEY_0"}},

@@ -17,7 +17,6 @@ import (
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/patterns"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/validation"
-	"github.com/altairalabs/omnia-sandboxes/internal/decision/connections"
 )
 
 const (
@@ -38,12 +37,14 @@ type access struct {
 	// tcp are the values of --tcp, and endpoints are the same after check.
 	tcp       []string
 	endpoints []v1alpha1.TCPEndpoint
+	flags     *pflag.FlagSet
 }
 
 func (a *access) addFlags(flags *pflag.FlagSet) {
+	a.flags = flags
 	flags.BoolVar(&a.internet, "internet", false, "Allow all public hosts, without any credential")
 	flags.BoolVar(&a.transparent, transparentFlag, false, "Let programs reach the allowed hosts without proxy "+
-		"variables. With --internet, the proxy also leaves TLS unread where no rule needs it")
+		"variables. It is on unless the class has turned it off")
 	flags.StringVar(&a.secret, "secret", "",
 		"Send the credential in the Secret `NAME[:KEY]` to the hosts as a bearer token. The default key is token")
 	flags.StringVar(&a.username, "username", "",
@@ -54,7 +55,7 @@ func (a *access) addFlags(flags *pflag.FlagSet) {
 		"itself sends to the hosts. It can then use anybody's account there")
 	flags.Int32Var(&a.port, "port", 0, "The TLS port of the hosts, if it is not 443")
 	flags.StringSliceVar(&a.tcp, "tcp", nil, "Allow plain TCP to `HOST:PORT`, for SSH, databases and other protocols. "+
-		"It needs a transparent network. Repeat the flag for each host and port")
+		"Repeat the flag for each host and port")
 	flags.StringVar(&a.caFile, "ca-file", "",
 		"A PEM file with the hosts' certificate authority, if they use a private one")
 	a.api.addFlags(flags)
@@ -109,24 +110,6 @@ func parseEndpoints(values []string) ([]v1alpha1.TCPEndpoint, error) {
 	return out, nil
 }
 
-// checkTogether refuses the Connections of a class if they would make every acquire fail.
-func checkTogether(class *v1alpha1.SandboxClassSpec, bound, wanted []*v1alpha1.Connection) error {
-	all := slices.DeleteFunc(slices.Clone(bound), func(other *v1alpha1.Connection) bool {
-		return slices.ContainsFunc(wanted, func(c *v1alpha1.Connection) bool { return c.Name == other.Name })
-	})
-	for _, c := range wanted {
-		c = defaulted(c)
-		if refusal := connections.Conflict(all, c); refusal != nil {
-			return errors.New(refusal.Message)
-		}
-		all = append(all, c)
-	}
-	if refusal := connections.CheckNetwork(class, all); refusal != nil {
-		return errors.New(refusal.Message)
-	}
-	return nil
-}
-
 func (a *access) allowsAny() bool {
 	return a.internet || a.api.name != "" || len(a.hosts)+len(a.tcp) > 0
 }
@@ -136,7 +119,7 @@ func (a *access) hasSettings() bool { return a.secret != "" || a.port != 0 || a.
 // connections returns one Connection each for the hosts, a model's API, plain TCP and all public hosts, as far as they
 // were asked for. Their names begin with the runtime's, so that no other runtime gets a credential by accident. name,
 // unless it is empty, is that of the first.
-func (a *access) connections(runtime, name string) ([]*v1alpha1.Connection, error) {
+func (a *access) connections(runtime, name string, transparent bool) ([]*v1alpha1.Connection, error) {
 	bundle, err := a.caBundle()
 	if err != nil {
 		return nil, err
@@ -144,7 +127,6 @@ func (a *access) connections(runtime, name string) ([]*v1alpha1.Connection, erro
 	var out []*v1alpha1.Connection
 	add := func(suffix string, spec v1alpha1.ConnectionSpec) {
 		out = append(out, &v1alpha1.Connection{
-			TypeMeta:   metav1.TypeMeta{APIVersion: v1alpha1.SchemeGroupVersion.String(), Kind: "Connection"},
 			ObjectMeta: metav1.ObjectMeta{Name: runtime + "-" + suffix}, Spec: spec,
 		})
 	}
@@ -165,7 +147,7 @@ func (a *access) connections(runtime, name string) ([]*v1alpha1.Connection, erro
 		add(fmt.Sprintf("%s-%d", first.Host, first.Port), v1alpha1.ConnectionSpec{ConnectionAccess: plain})
 	}
 	if a.internet {
-		all := v1alpha1.ConnectionAccess{AllPublicHosts: true, Transparent: a.transparent}
+		all := v1alpha1.ConnectionAccess{AllPublicHosts: true, Transparent: transparent}
 		add(internetSuffix, v1alpha1.ConnectionSpec{ConnectionAccess: all})
 	}
 	if len(out) > 0 {
@@ -217,7 +199,7 @@ func (a *access) hostsSpec(caBundle string) v1alpha1.ConnectionSpec {
 	return spec
 }
 
-// validateConnection finds what the server would refuse, so that init does not apply half of its objects.
+// validateConnection finds what the server would refuse, so that init does not print it.
 func validateConnection(c *v1alpha1.Connection) error {
 	internal := &sandbox.Connection{}
 	if err := v1alpha1.Convert_v1alpha1_Connection_To_sandbox_Connection(defaulted(c), internal, nil); err != nil {

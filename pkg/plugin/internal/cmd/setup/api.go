@@ -27,6 +27,7 @@ import (
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/cluster"
+	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/edit"
 	"github.com/altairalabs/omnia-sandboxes/pkg/plugin/internal/terminal"
 )
 
@@ -113,7 +114,7 @@ func (m *modelAPI) spec(runtime string) (spec v1alpha1.ConnectionSpec, _ error) 
 
 // keyChanges returns the change that stores the key; none if the Secret has one and no other is given.
 func (m *modelAPI) keyChanges(ctx context.Context, c *cluster.Client, streams genericiooptions.IOStreams,
-	runtime string) (_ []change, err error) {
+	runtime string) (_ []edit.Change, err error) {
 	if m.name == "" {
 		return nil, nil
 	}
@@ -138,15 +139,15 @@ func (m *modelAPI) keyChanges(ctx context.Context, c *cluster.Client, streams ge
 	case len(key) == 0:
 		return nil, errors.New("--api needs a key: give it on standard input, or name its Secret with --api-secret")
 	}
-	store := change{object: secret, done: "Secret " + ref.Name + " has the key"}
+	store := edit.Change{Object: secret, Done: "Secret " + ref.Name + " has the key"}
 	if !apierrors.IsNotFound(missing) {
-		store.patch = changesSince(secret)
+		store.Patch = client.MergeFromWithOptions(secret.DeepCopy(), client.MergeFromWithOptimisticLock{})
 	}
 	if secret.Data == nil {
 		secret.Data = map[string][]byte{}
 	}
 	secret.Data[ref.Key] = key
-	return []change{store}, nil
+	return []edit.Change{store}, nil
 }
 
 func readKey(ctx context.Context, streams genericiooptions.IOStreams) (key []byte, err error) {
