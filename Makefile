@@ -105,7 +105,7 @@ FOLDER_SUITES := $(patsubst test/suites/%/,test-%,$(sort $(dir $(wildcard test/s
 $(filter-out test-oldest-kubernetes test-services,$(FOLDER_SUITES)): test-%: test-cluster
 	$(SUITE) ./test/suites/$* $(SUITE_ARGS)
 
-test-approval test-full-root test-groups test-hosts test-images test-reuse test-smoke test-snapshots test-templates test-volumes: SUITE_ARGS := -parallel=4
+test-approval test-defaults test-full-root test-groups test-hosts test-images test-reuse test-smoke test-snapshots test-templates test-volumes: SUITE_ARGS := -parallel=4
 test-install: SUITE_ARGS := ./test/monitoring -p=1
 test-network test-work: SUITE_ARGS := -parallel=3
 
@@ -185,6 +185,7 @@ test-isolation: test-cluster ## Attack sandboxes in real pods from within, and p
 	$(SUITE) -parallel=6 ./test/e2e/isolation
 
 test-coding-agent: ## Work in a Debian sandbox through the gateway, with other people's clients
+test-defaults: ## Use what init writes without flags, and add one flag at a time
 test-full-root: ## Install Debian's packages as full root, and choose a sandbox's image, size and network
 test-hosts: ## Give sandboxes lists of hosts, and replace them during downloads and restarts of the proxy
 test-network: ## Run other people's network clients in sandboxes with a transparent network

@@ -38,6 +38,7 @@ jobs:
           - test-volumes
           - test-work
           - test-gpus
+          - test-defaults
           - test-hosts
           - test-network
           - test-services

@@ -59,7 +59,7 @@ const partBudget = 15 * time.Minute
 var parts = []stage{
 	{
 		onMachine("e2e-sandboxes", "test-coding-agent", "test-manual", "test-release", "test-install",
-			"test-accounting", "test-upgrade", "test-full-root", "test-inspect",
+			"test-accounting", "test-upgrade", "test-defaults", "test-full-root", "test-inspect",
 			"test-inspect-batch", "test-inspect-reuse", "test-harbor", "test-snapshots", "test-templates",
 			"test-quickstart", "test-scores", "test-oracles", "test-reuse", "test-hosts", "test-network", "test-services",
 			"test-docker-cpython", "test-docker-tasks", "test-volumes", "test-gpus", "test-work"),

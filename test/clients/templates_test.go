@@ -12,9 +12,9 @@ func TestTemplates_Dockerfiles(t *testing.T) {
 	t.Parallel()
 	flags := []string{"--snapshots", "--full-root", "--max-memory=2Gi"}
 	ns := harness.NewNamespace(t, flags...)
-	const others = `kubectl-sandbox init -n $NS --name stranger --image "$1" "${@:2}" | kubectl create -n $NS --validate=false -f -
-kubectl-sandbox init -n $NS --name rootless --image "$1" --snapshots | kubectl create -n $NS --validate=false -f -
-kubectl-sandbox init -n $NS --name plain --image "$1" | kubectl create -n $NS --validate=false -f -
+	const others = `kubectl-sandbox init -n $NS --pool 0 --name stranger --image "$1" "${@:2}" | kubectl create -n $NS --validate=false -f -
+kubectl-sandbox init -n $NS --pool 0 --name rootless --image "$1" --snapshots | kubectl create -n $NS --validate=false -f -
+kubectl-sandbox init -n $NS --pool 0 --name plain --image "$1" --snapshots=false | kubectl create -n $NS --validate=false -f -
 cd test/clients/testdata; IMAGE=$1 python3 -m unittest -v templates`
 	output := ns.Run(others, append([]string{harness.Image}, flags...)...)
 	t.Log(output)

@@ -30,6 +30,14 @@ const useMockMirror = `rm -rf /etc/apt/sources.list.d/*
 // LoadDebianImage loads DebianImage on the real node. The first time it builds the image, which takes about two minutes.
 func (c *Cluster) LoadDebianImage(ctx context.Context) error { return c.loadSystem(ctx, debianSystem) }
 
+// ScriptingImage has Debian's Ruby and pip.
+const ScriptingImage = "sandbox.omnia/scripting:dev"
+
+// LoadScriptingImage is LoadDebianImage for ScriptingImage.
+func (c *Cluster) LoadScriptingImage(ctx context.Context) error {
+	return c.loadSystem(ctx, image.System{Reference: ScriptingImage, Packages: []string{"python3-pip", "ruby"}})
+}
+
 // DesktopImage has Debian's Chromium and Xvfb.
 const DesktopImage = "sandbox.omnia/desktop:dev"
 

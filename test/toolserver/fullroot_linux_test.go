@@ -69,7 +69,7 @@ func TestFullRoot_Connection_ReachesAptAndSudo_WithoutTheWorkaround(t *testing.T
 		assert.Contains(t, settings, `Acquire::http::Proxy::db.example.com "DIRECT";`)
 	}
 	assert.Contains(t, root.sh("cat /etc/sudoers.d/sandbox-tools"),
-		`Defaults:#1001 env_keep += "SSL_CERT_FILE no_proxy http_proxy https_proxy SYSTEM_WGETRC"`)
+		`Defaults:#1001 env_keep += "SSL_CERT_FILE no_proxy http_proxy https_proxy SYSTEM_WGETRC PIP_BREAK_SYSTEM_PACKAGES"`)
 }
 
 func TestFullRoot_Commands(t *testing.T) {

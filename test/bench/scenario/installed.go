@@ -106,9 +106,9 @@ func (n installed) within(ctx context.Context, b *Bench, part part) (_ report.Se
 	return section, err
 }
 
-// init runs kubectl sandbox init for a runtime.
+// init runs kubectl sandbox init for a runtime, which has a pool only if the flags ask for one.
 func (n installed) init(ctx context.Context, runtime string, flags ...string) error {
-	args := []string{"init", "--apply", "--name=" + runtime, "--image=" + framework.DebianImage}
+	args := []string{"init", "--apply", "--name=" + runtime, "--image=" + framework.DebianImage, "--pool=0"}
 	return n.runPlugin(ctx, append(args, flags...)...)
 }
 

@@ -52,7 +52,7 @@ func (n installed) snapshotColdStarts(ctx context.Context) (report.Section, erro
 		About: "An acquire and the command true, through the gateway and without a pool. Both classes have full root and " +
 			"the Debian image. With snapshots, the tool server lists the image's files before it runs the first command."}
 	with, withErr := n.withMachines(ctx, snapshotRuntime, "--snapshots")
-	without, withoutErr := n.withMachines(ctx, plainRuntime)
+	without, withoutErr := n.withMachines(ctx, plainRuntime, "--snapshots=false")
 	if err := errors.Join(withErr, withoutErr); err != nil {
 		return section, err
 	}
@@ -73,7 +73,7 @@ func (n installed) pooledRestores(ctx context.Context) (report.Section, error) {
 		About: "An acquire and the command true, through the gateway. The snapshot has 200 files. The pool is full before " +
 			"each turn, and starts its next sandbox during the restore. The floor is a class without snapshots or a pool."}
 	pooled, pooledErr := n.withMachines(ctx, snapshotRuntime, "--snapshots", "--pool=1")
-	plain, plainErr := n.withMachines(ctx, plainRuntime)
+	plain, plainErr := n.withMachines(ctx, plainRuntime, "--snapshots=false")
 	if err := errors.Join(pooledErr, plainErr); err != nil {
 		return section, err
 	}

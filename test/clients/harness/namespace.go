@@ -47,7 +47,7 @@ type Namespace struct {
 	t *testing.T
 }
 
-// NewNamespace creates a namespace as kubectl sandbox init does with these flags.
+// NewNamespace creates a namespace as kubectl sandbox init does with these flags, and by default without a pool.
 func NewNamespace(t *testing.T, initFlags ...string) *Namespace {
 	t.Helper()
 	requireSystem(t)
@@ -57,7 +57,7 @@ func NewNamespace(t *testing.T, initFlags ...string) *Namespace {
 	if slices.Contains(initFlags, "--full-root") {
 		labels = v1alpha1.LabelFullRoot + ": " + v1alpha1.FullRootAllowed
 	}
-	n.Key = keyPattern.FindString(n.Run(initScript, append([]string{labels, "--image", Image}, initFlags...)...))
+	n.Key = keyPattern.FindString(n.Run(initScript, append([]string{labels, "--image", Image, "--pool=0"}, initFlags...)...))
 	require.NotEmpty(t, n.Key)
 	t.Cleanup(n.logClaimsOnFailure)
 	return n

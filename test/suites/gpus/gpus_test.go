@@ -58,10 +58,10 @@ const look = `tr '\0' '\n' </proc/1/environ | grep NVIDIA; head -c1 ` + device +
 
 func givesOnlyOnRequest(e actor.Evaluator) {
 	const run = `kubectl sandbox run -n $NS --runtime $1 --gpus $2 -- sh -c "$3" 2>/dev/null`
-	e.Does(`kubectl sandbox init -n $NS --apply --image $1 without
-		kubectl sandbox init -n $NS --apply --image $1 --max-gpus 1 plain
-		kubectl sandbox init -n $NS --apply --image $1 --max-gpus 1 --full-root machines
-		kubectl sandbox init -n $NS --apply --image $1 --max-gpus 1 --allow data.example.com connected`, cudaImage)
+	e.Does(`kubectl sandbox init -n $NS --apply --pool 0 --image $1 without
+		kubectl sandbox init -n $NS --apply --pool 0 --image $1 --max-gpus 1 plain
+		kubectl sandbox init -n $NS --apply --pool 0 --image $1 --max-gpus 1 --full-root machines
+		kubectl sandbox init -n $NS --apply --pool 0 --image $1 --max-gpus 1 --allow data.example.com connected`, cudaImage)
 	assert.Equal(e.T, "NVIDIA_VISIBLE_DEVICES=void\nnone", e.Prints(run, "without", "0", look))
 	for _, runtime := range []string{"plain", "machines", "connected"} {
 		assert.Equal(e.T, "NVIDIA_VISIBLE_DEVICES=void\nnone", e.Prints(run, runtime, "0", look))

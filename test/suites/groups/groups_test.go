@@ -19,7 +19,7 @@ func TestGroups(t *testing.T) {
 	}
 	t.Run("the largest group", func(t *testing.T) { passes("--pool 2", "LargestTest")(e.In(t)) })
 	e.RunsInParallel(map[string]func(actor.Evaluator){
-		"names":      passes("--snapshots --reuse --allow "+framework.TrackerHost+" --ca-file "+e.CAFile, "NamesTest"),
+		"names":      passes("--transparent-network=false --reuse --allow "+framework.TrackerHost+" --ca-file "+e.CAFile, "NamesTest"),
 		"lifetime":   passes("--snapshots", "LifetimeTest"),
 		"a quota":    passes("", "QuotaTest"),
 		"TypeScript": usesTypeScript,

@@ -123,7 +123,7 @@ func keepsUnderTwoNames(e actor.Evaluator, a, b remote.Taggable) (claim, folder 
 	registry.Write(folder+"/a:1", a)
 	registry.Write(folder+"/b:1", b)
 	hasNodePull(e.Person, folder+"/a:1")
-	e.Does("kubectl sandbox init -n $NS --apply --snapshots --image $1", folder+"/b:1")
+	e.Does("kubectl sandbox init -n $NS --apply --pool 0 --snapshots --image $1", folder+"/b:1")
 	e.PatchesClass("spec: {imagePullSecrets: [{name: registry}]}")
 	claim = e.Keeps()
 	e.Sees(folder+"/a@", "kubectl get pods -n $NS -o jsonpath={..containerStatuses..imageID}")

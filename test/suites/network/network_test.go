@@ -14,10 +14,9 @@ import (
 )
 
 const (
-	transparent = "--transparent-network "
-	fullRoot    = "--full-root "
-	internet    = "--internet "
-	wildcard    = "--allow '*.hosts.example.com' "
+	fullRoot = "--full-root "
+	internet = "--internet "
+	wildcard = "--allow '*.hosts.example.com' "
 )
 
 // addresses are the names that exist. support_network.py has them too.
@@ -43,14 +42,14 @@ func TestNetwork(t *testing.T) {
 	}
 	const clients = "test_clients.ClientsTest"
 	e.RunsInParallel(map[string]func(actor.Evaluator){
-		"a wildcard, full root":   passes(transparent+wildcard+fullRoot, clients, "test_names.NamesTest"),
-		"a wildcard, no root":     passes(transparent+wildcard, clients),
-		"the internet, full root": passes(transparent+internet+fullRoot, clients, "test_names.InternetTest"),
-		"the internet, no root":   passes(transparent+internet, clients),
-		"an existing class":       passes(wildcard, "test_clients.VariablesTest"),
+		"a wildcard, full root":   passes(wildcard+fullRoot, clients, "test_names.NamesTest"),
+		"a wildcard, no root":     passes(wildcard, clients),
+		"the internet, full root": passes(internet+fullRoot, clients, "test_names.InternetTest"),
+		"the internet, no root":   passes(internet, clients),
+		"proxy variables":         passes(wildcard+"--transparent-network=false", "test_clients.VariablesTest"),
 		"snapshots and builds":    keepsOneAuthority,
-		"pools and reused pods":   passes(transparent+wildcard+"--reuse --pool 1", "test_names.ReuseTest"),
-		"a group":                 passes(transparent+internet+"--groups --snapshots", "test_members"),
+		"pools and reused pods":   passes(wildcard+"--reuse --pool 1", "test_names.ReuseTest"),
+		"a group":                 passes(internet+"--groups --snapshots", "test_members"),
 		"a Service":               reachesAService,
 		"other protocols":         reachesOtherProtocols,
 		"MCP":                     tellsOverMCP,
@@ -72,7 +71,7 @@ func inits(e actor.Evaluator, flags string) {
 	if strings.Contains(flags, wildcard) {
 		flags += " --ca-file " + e.CAFile
 	}
-	e.Does("kubectl sandbox init -n $NS --apply --memory 2Gi --image $1 "+flags, framework.ClientsImage)
+	e.Does("kubectl sandbox init -n $NS --apply --pool 0 --image $1 "+flags, framework.ClientsImage)
 	if strings.Contains(flags, internet) {
 		e.TrustsTrackerOnTheInternet()
 	}
@@ -80,21 +79,21 @@ func inits(e actor.Evaluator, flags string) {
 }
 
 func keepsOneAuthority(e actor.Evaluator) {
-	inits(e, transparent+wildcard+fullRoot+"--snapshots --images 'sandbox.omnia/*'")
+	inits(e, wildcard+fullRoot+"--snapshots --images 'sandbox.omnia/*'")
 	require.NoError(e.T, e.LoadBusyboxImage(e.T.Context()))
 	e.PassesUnittest("test_trust")
 }
 
 func reachesAService(e actor.Evaluator) {
 	e.Does(`kubectl create service clusterip -n $NS db --tcp=5432
-		kubectl sandbox init -n $NS --apply --transparent-network --image $1
+		kubectl sandbox init -n $NS --apply --pool 0 --image $1
 		kubectl patch sbc -n $NS my-agent-shell --type=merge -p 'spec: {egress: {allowedServices: [{name: db}]}}'`,
 		framework.ClientsImage)
 	e.PassesUnittest("test_names.ServiceTest")
 }
 
 func tellsOverMCP(e actor.Evaluator) {
-	inits(e, transparent+wildcard)
+	inits(e, wildcard)
 	said := e.WithToken().RunsInSession("first", "curl -sS https://other.example.com")
 	e.T.Log(said)
 	assert.Contains(e.T, said, "Could not resolve host")

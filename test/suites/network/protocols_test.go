@@ -11,7 +11,7 @@ import (
 // reachesOtherProtocols runs the hosts' servers in the sandbox of the session servers, and forwards ports of the
 // outside to them. The installation's proxies find git.example.com at the outside's own address.
 func reachesOtherProtocols(e actor.Evaluator) {
-	inits(e, transparent+internet+fullRoot+"--snapshots --images 'sandbox.omnia/*' --pool 1 "+
+	inits(e, internet+fullRoot+"--snapshots --images 'sandbox.omnia/*' --pool 1 "+
 		"--tcp git.example.com:22,db.hosts.example.com:22,db.hosts.example.com:5432,down.hosts.example.com:5432 "+
 		"--allow packages.example.com --port 8443 --ca-file "+e.CAFile)
 	e.Creates("servers", "network=False")

@@ -43,7 +43,7 @@ func leavesNothing(e actor.Evaluator, folders string, lastAct func(claim string)
 
 func cleansUpAfterAUser(e actor.Evaluator) {
 	e.Does("kubectl label --overwrite namespace $NS pod-security.kubernetes.io/enforce=restricted")
-	e.Does("kubectl sandbox init -n $NS --apply --reuse --image $1 --workdir /work/a/b", framework.DebianImage)
+	e.Does("kubectl sandbox init -n $NS --apply --pool 0 --reuse --image $1 --workdir /work/a/b", framework.DebianImage)
 	leavesNothing(e, "/work /home/sandbox /tmp /dev/shm", func(string) {})
 }
 
@@ -83,7 +83,7 @@ func disablesToolServer(e actor.Evaluator, pod *corev1.Pod) {
 }
 
 func freesThePortsOfServers(e actor.Evaluator) {
-	e.Does("kubectl sandbox init -n $NS --apply --reuse --image $1", framework.DebianImage) // without capabilities
+	e.Does("kubectl sandbox init -n $NS --apply --pool 0 --reuse --image $1", framework.DebianImage) // without capabilities
 	allowsOnePod(e)
 	pods := sets.New[string]()
 	for range 3 {

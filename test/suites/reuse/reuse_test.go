@@ -63,7 +63,7 @@ func allowsOnePod(e actor.Evaluator) {
 }
 
 func initsBusybox(e actor.Evaluator, flags string) {
-	e.Does("kubectl sandbox init -n $NS --apply --reuse --image $1 "+flags, framework.BusyboxImage)
+	e.Does("kubectl sandbox init -n $NS --apply --pool 0 --reuse --image $1 "+flags, framework.BusyboxImage)
 }
 
 // next ends all claims, and returns a new one.

@@ -56,6 +56,7 @@ func acquiresAndReleases(c actor.Coder) {
 	assert.Regexp(c.T, "^401 ", computes(a, names.New()), "the same key with another secret")
 
 	c.Does(`kubectl patch agentruntime -n $NS my-agent --type=merge -p '{"spec": {"sandbox": {"releaseGrace": "1s"}}}'`)
+	c.Inits(framework.BusyboxImage, "--pool 0")
 	c.Does("kubectl sandbox release -n $NS $1", claim)
 	c.Sees("No resources found", "kubectl get -n $NS sbclaim,sbx,pods,services,networkpolicies")
 }
@@ -67,10 +68,10 @@ func usesAConnection(c actor.Coder) {
 	claim := c.Keeps()
 	const inSandbox = `kubectl sandbox shell -n $NS $1 -- sh -c "$2"`
 	c.Sees(`{"user":"robot"}`, inSandbox, claim, "curl -sS https://"+framework.TrackerHost+"/v1/me")
-	c.Sees("response 403", inSandbox, claim, "curl -sS https://"+framework.FilesHost+" 2>&1 || true")
+	c.Sees("Could not resolve host", inSandbox, claim, "curl -sS https://"+framework.FilesHost+" 2>&1 || true")
 
 	environment := c.Does(inSandbox, claim, "env")
-	assert.Contains(c.T, environment, "HTTPS_PROXY=")
+	assert.Contains(c.T, environment, "SSL_CERT_FILE=")
 	assert.NotContains(c.T, environment, framework.TrackerToken)
 }
 
@@ -101,16 +102,16 @@ func promotesAndUndoes(c actor.Coder) {
 }
 
 func forksASandbox(c actor.Coder) {
-	c.Inits(framework.BusyboxImage, "--snapshots")
+	c.Inits(framework.BusyboxImage, "")
 	assert.Equal(c.T, "kept", c.RunsIn(c.Forks(c.Keeps()), "cat file"))
 }
 
 func reusesAPod(c actor.Coder) {
-	c.Inits(framework.BusyboxImage, "--reuse --pool 1")
-	c.Does("kubectl patch agentruntime -n $NS my-agent --type=merge -p 'spec: {sandbox: {maxConcurrent: 1}}'")
+	c.Inits(framework.BusyboxImage, "--reuse --max-sandboxes 1")
 	first := c.PodOfClaim(c.Keeps())
 	c.Does("kubectl delete sbclaim -n $NS --all")
-	assert.Contains(c.T, c.WithToken().RunsInSession("next", "hostname; ls"), `"stdout":"`+first.Name+`\n"`)
+	assert.Contains(c.T, c.WithToken().RunsInSession("next", "ls; echo empty"), `"stdout":"empty\n"`)
+	assert.Equal(c.T, "pod/"+first.Name, c.Does("kubectl get pods -n $NS -o name"))
 }
 
 func runsASession(c actor.Coder) {

@@ -44,7 +44,7 @@ func restoresIntoAPool(e actor.Evaluator) {
 
 func forksWithoutRoot(e actor.Evaluator) {
 	e.Does("kubectl label --overwrite namespace $NS pod-security.kubernetes.io/enforce=restricted")
-	e.Does("kubectl sandbox init -n $NS --apply --snapshots --image $1", framework.DebianImage)
+	e.Does("kubectl sandbox init -n $NS --apply --pool 0 --snapshots --image $1", framework.DebianImage)
 	e.PassesSnapshotTest("test_without_root")
 }
 
@@ -59,7 +59,7 @@ func usesThePluginForSnapshots(e actor.Evaluator) {
 		shell  = `kubectl sandbox shell -n $NS $1 -- sh -c "$2"`
 		stdout = " 2>progress-$NS || { cat progress-$NS; false; }"
 	)
-	e.Does("kubectl sandbox init -n $NS --apply --snapshots --image $1", framework.BusyboxImage)
+	e.Does("kubectl sandbox init -n $NS --apply --pool 0 --snapshots --image $1", framework.BusyboxImage)
 	assert.Contains(e.T, e.Does("kubectl sandbox snapshots -n $NS"), "There are no snapshots")
 	source := e.Keeps()
 	id := e.Does("kubectl sandbox snapshot -n $NS $1 base --keep"+stdout, source)

@@ -128,7 +128,7 @@ func buildsStagesInTurn(e actor.Evaluator) {
 }
 
 func buildsStagesWithoutFullRoot(e actor.Evaluator) {
-	e.Does("kubectl sandbox init -n $NS --apply --snapshots --image $1", framework.BusyboxImage)
+	e.Does("kubectl sandbox init -n $NS --apply --pool 0 --snapshots --image $1", framework.BusyboxImage)
 	from := "FROM " + framework.BusyboxImage + "\n"
 	e.WritesDockerfile(from + "RUN echo $((6 * 7))! >made\n" + from + "COPY --from=0 /work/made /bin/cat ./")
 	e.Does(actor.BuildsApp)

@@ -46,7 +46,7 @@ func TestVolumes(t *testing.T) {
 }
 
 func inits(e actor.Evaluator, flags string) string {
-	return e.Prints("kubectl sandbox init -n $NS --apply --image $1 "+flags, framework.DebianImage)
+	return e.Prints("kubectl sandbox init -n $NS --apply --pool 0 --image $1 "+flags, framework.DebianImage)
 }
 
 func shareADataSet(e actor.Evaluator) {
@@ -107,7 +107,7 @@ func isSparedByEvaluations(e actor.Evaluator) {
 
 func namesWhatIsMissing(e actor.Evaluator) {
 	const run = "kubectl sandbox run -n $NS --volume $1 -- true"
-	assert.Contains(e.T, e.Fails("kubectl sandbox init -n $NS --apply --volume data"), "create and fill it first")
+	assert.Contains(e.T, e.Fails("kubectl sandbox init -n $NS --apply --pool 0 --volume data"), "create and fill it first")
 	e.DataFolder(e.T, e.NS, "data")
 	inits(e, "--volume data:rw:optional")
 	assert.Regexp(e.T, "volume data is ReadWrite, but the sandbox's user cannot write to /mnt/data", e.Fails(run, "data"))

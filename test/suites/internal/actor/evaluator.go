@@ -50,10 +50,11 @@ func (e Evaluator) RunsInParallel(subtests map[string]func(Evaluator)) {
 	}
 }
 
-// Inits creates a runtime with full root, which permits the tasks' images and those of the registry.
+// Inits creates a runtime with full root, which permits the tasks' images and those of the registry. It has a pool only
+// if the flags ask for one, so that a test knows all pods of its namespace.
 func (e Evaluator) Inits(flags string) string {
 	e.T.Helper()
-	return e.Does(`kubectl sandbox init -n $NS --apply --full-root --image $1 --images "$2" `+flags,
+	return e.Does(`kubectl sandbox init -n $NS --apply --pool 0 --full-root --image $1 --images "$2" `+flags,
 		framework.DebianImage, "sandbox.omnia/*,"+e.Registry.Host+"/tasks/*")
 }
 

@@ -19,7 +19,7 @@ import (
 func InitsForEvaluations(e actor.Evaluator, images string) string {
 	const script = `common=(-n $NS --apply --image $1 --images "$2/*,docker.io/library/python:3.12-bookworm")
 		kubectl sandbox init "${common[@]}" --evaluations --cpu-request 50m --allow $3 --ca-file $4
-		kubectl sandbox init ordinary "${common[@]}" --full-root --snapshots
+		kubectl sandbox init ordinary "${common[@]}" --full-root --pool 0 --transparent-network=false
 		kubectl patch -n $NS sbc my-agent-shell ordinary-shell --type=merge \
 			-p 'spec: {imagePullSecrets: [{name: pull}]}'`
 	e.ClustersRegistry().CreateSecret(e.NS, "pull")

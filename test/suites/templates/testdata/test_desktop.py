@@ -31,7 +31,7 @@ class DesktopTest(unittest.TestCase):
         self.assertEqual(output_of(resumed, BROWSE, timeout=300), "It works")
 
     def check_fork_without_the_options(self, source):
-        patch = "spec: {hostname: null, toolServer: {removeStaleLocks: null}}"
+        patch = "spec: {hostname: another, toolServer: {removeStaleLocks: false}}"
         kubectl("patch", "sbc", "my-agent-shell", "--type=merge", "-p", patch)
         with source.fork(timeout=600)[0] as fork:
             waiting = (fork.commands.run("sleep 0.2").notice for _ in range(300))
