@@ -107,7 +107,7 @@ func (p *Proxy) openTunnel(c *client, e *entry) (err error) {
 		return nil
 	}
 	allowed := p.rules.while(c.open, hold{client: c, target: c.target, unread: unread, still: sameTLS})
-	context.AfterFunc(allowed, func() { _ = c.Close() })
+	context.AfterFunc(allowed, func() { c.closeFor(context.Cause(allowed)) })
 	_ = c.SetReadDeadline(time.Time{})
 	if unread {
 		return p.passThrough(allowed, c, connection, e)
