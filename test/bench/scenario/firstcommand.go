@@ -49,6 +49,7 @@ func (n installed) coldStarts(ctx context.Context) (_ report.Section, err error)
 	}()
 	err = errors.Join(n.init(ctx, rootRuntime, "--root"), n.init(ctx, connectedRuntime, "--allow="+framework.TrackerHost),
 		n.init(ctx, gatewayOnlyRuntime, "--gateway-only"),
+		n.init(ctx, plainRuntime, "--snapshots=false", "--transparent-network=false"),
 		n.addWorkspaceSandbox(ctx), n.followSessions(ctx), n.create(ctx, []framework.Object{
 			workspace, tier, framework.MakeAgent(onReal, n.namespace, tier.Name, framework.Bootstraps),
 			framework.Binding(n.namespace, n.runtime+"-facade", rbacv1.RoleRef{Kind: "ClusterRole", Name: "omnia-sandboxes:session-user"}),
@@ -70,6 +71,7 @@ func (n installed) coldStarts(ctx context.Context) (_ report.Section, err error)
 		}},
 		{Name: "gatewayOnly", Take: n.firstCommand(gatewayOnlyRuntime, initSandbox)},
 		{Name: "with a Connection", Take: n.firstCommand(connectedRuntime, initSandbox)},
+		{Name: "without snapshots or a name server", Take: n.firstCommand(plainRuntime, initSandbox)},
 		{Name: "a bare pod with a volume", Take: n.barePod("token", true)},
 		{Name: "no pool, as root", Take: n.firstCommand(rootRuntime, initSandbox)},
 		{Name: "with a workspace", Take: n.firstCommand(n.runtime, withWorkspace)},
@@ -83,11 +85,12 @@ func (n installed) coldStarts(ctx context.Context) (_ report.Section, err error)
 		return section, err
 	}
 	bare, ours, theirs := times[0], times[1], times[2]
-	gatewayOnly, connected := times[3], times[4]
+	gatewayOnly, connected, plain := times[3], times[4], times[5]
 	section.Rows = slices.Concat(
 		beside("no pool", ours, theBareStart, bare, targets{p50: report.AtMost(2.5)}),
 		beside("no pool, beside "+thePeer, ours, thePeer, theirs, targets{p50: report.AtMost(1)}),
 		beside("gatewayOnly, beside "+thePeer, gatewayOnly, thePeer, theirs, targets{p50: report.AtMost(1)}),
+		beside("no pool, beside a class without defaults", ours, paths[5].Name, plain, targets{p50: report.AtMost(1.3)}),
 		beside("with a Connection, beside none", connected, "no Connection", ours, targets{p50: report.AtMost(1.15)}))
 	for i, path := range paths[3:] {
 		section.Rows = append(section.Rows, beside(path.Name, times[i+3], theBareStart, bare, targets{})...)

@@ -93,7 +93,7 @@ sandbox = Sandbox.create("my-agent")
 sandbox.commands.run("touch ~/a /tmp/a /workspace/a")
 sandbox.suspend()
 print(sandbox.commands.run("ls ~/a /tmp/a /workspace/a | xargs").stdout, end="")
-filled = sandbox.commands.run("while head -c 10M /dev/zero >>~/large; do sleep 0.1; done", timeout=120, check=False)
+filled = sandbox.commands.run("while head -c 10M /dev/zero >>~/large; do sleep 0.1; done", timeout=120)
 print("the limit holds" if not filled.timed_out and "200" in filled.notice else filled)`))
 }
 

@@ -31,15 +31,19 @@ spec:
     - --addr=:8080
     - --workdir=/tmp
     - --max-saved-bytes=67108864
+    - --shell=bash
+    - --max-output-bytes=32768
+    - --default-timeout=50s
     - --snapshots=0b9f6b1e-0000-4000-8000-000000000001
+    - --remove-stale-locks
     - --snapshot-volume=/tmp
     - --data-volume=/data
     - --data-volume=/files
     - --data-volume=/$$(cache):rw
     - --disk=/tmp
-    - --disk-limit=536870912
-    - --guard-disk=536870912:/tmp
-    - --guard-disk=1677721600:/
+    - --disk-limit=4294967296
+    - --guard-disk=4294967296:/tmp
+    - --guard-disk=5435817984:/
     env:
     - name: SANDBOX_CPU_LIMIT_MILLICORES
       value: "1000"
@@ -70,7 +74,7 @@ spec:
     resources:
       limits:
         cpu: "1"
-        ephemeral-storage: 2112Mi
+        ephemeral-storage: 6480Mi
         example.com/gpu: "2"
         memory: 512Mi
       requests:
@@ -127,7 +131,7 @@ spec:
     resources:
       limits:
         cpu: "1"
-        ephemeral-storage: 2112Mi
+        ephemeral-storage: 6480Mi
         memory: 512Mi
       requests:
         ephemeral-storage: "0"
@@ -154,7 +158,7 @@ spec:
     resources:
       limits:
         cpu: "1"
-        ephemeral-storage: 2112Mi
+        ephemeral-storage: 6480Mi
         memory: 512Mi
       requests:
         ephemeral-storage: "0"
@@ -191,7 +195,7 @@ spec:
     operator: Exists
   volumes:
   - emptyDir:
-      sizeLimit: 1Gi
+      sizeLimit: 5Gi
     name: sandbox-tmp
   - emptyDir:
       sizeLimit: 64Mi
