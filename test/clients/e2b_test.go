@@ -27,7 +27,7 @@ func TestE2B_NewestSDK(t *testing.T) {
 
 func TestE2B_UsersAndNoNetwork(t *testing.T) {
 	t.Parallel()
-	ns := harness.NewNamespace(t, "--e2b", "--full-root", "--internet")
+	ns := harness.NewNamespace(t, "--e2b", "--full-root", "--internet", "--snapshots=false")
 	runNodeTests(t, ns, "cd test/e2b; SDK=e2b-older node --test --test-reporter=spec root.test.js")
 }
 

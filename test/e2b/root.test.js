@@ -1,4 +1,4 @@
-// Users and the network, against a class of `kubectl sandbox init --e2b --full-root --internet`.
+// Users and the network, against a class of `kubectl sandbox init --e2b --full-root --internet --snapshots=false`.
 // SDK=e2b-older selects version 2.45.0.
 import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
@@ -6,7 +6,7 @@ import { after, test } from "node:test";
 
 import { until } from "./support.js";
 
-const { Sandbox, CommandExitError } = await import(process.env.SDK ?? "e2b");
+const { Sandbox, CommandExitError, Template } = await import(process.env.SDK ?? "e2b");
 
 const sandbox = await Sandbox.create({ allowInternetAccess: false, timeoutMs: 86_400_000, requestTimeoutMs: 120_000 });
 const { commands, files, pty } = sandbox;
@@ -90,7 +90,9 @@ test("a timeout may be a whole day", async () => {
   assert.ok(await endsInADay());
 });
 
-test("a pause says that it needs a workspace", async () => {
+test("a class without snapshots says what a pause, a snapshot and a build need", async () => {
+  await assert.rejects(sandbox.createSnapshot(), /snapshots/);
+  await assert.rejects(Template.build(Template().fromImage("example.com/image"), "any"), /init --snapshots/);
   await assert.rejects(sandbox.pause(), /has no filesystem.workspace/);
   assert.equal(await prints("echo running"), "running");
 });

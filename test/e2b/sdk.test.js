@@ -5,9 +5,7 @@ import { after, test } from "node:test";
 
 import { statusOf, until } from "./support.js";
 
-const { Sandbox, CommandExitError, NotFoundError, TimeoutError, Template, Volume } = await import(
-  process.env.SDK ?? "e2b"
-);
+const { Sandbox, CommandExitError, NotFoundError, TimeoutError, Volume } = await import(process.env.SDK ?? "e2b");
 const testNewest = process.env.SDK ? () => {} : test; // for methods that the older version lacks
 
 const metadata = { suite: "sdk", odd: "a&b=c %/é" };
@@ -183,9 +181,10 @@ test("getInfo, list, setTimeout and connect", async () => {
 });
 
 test("getMetrics", async () => {
-  await until("there is a history", async () => (await sandbox.getMetrics()).length > 1);
+  await sandbox.files.write("measured", "some bytes");
+  await until("the file counts", async () => (await sandbox.getMetrics()).slice(1).at(-1)?.diskUsed > 0);
   const [first, ...later] = await sandbox.getMetrics();
-  assert.ok(first.cpuCount >= 1 && first.diskUsed > 0 && first.diskTotal > first.diskUsed, JSON.stringify(first));
+  assert.ok(first.cpuCount >= 1 && first.diskTotal > first.diskUsed, JSON.stringify(first));
   assert.ok(later.every(({ timestamp }) => timestamp >= first.timestamp));
   const range = await Sandbox.getMetrics(sandboxId, { start: first.timestamp, end: first.timestamp });
   assert.deepEqual(range[0], first);
@@ -193,10 +192,8 @@ test("getMetrics", async () => {
 });
 
 test("what is not supported says what to use", async () => {
-  await assert.rejects(sandbox.createSnapshot(), /snapshots/);
   await sandbox.updateNetwork({ denyOut: ["0.0.0.0/0"] });
   await assert.rejects(sandbox.updateNetwork({ allowOut: ["example.com"] }), /kubectl sandbox allow/);
-  await assert.rejects(Template.build(Template().fromImage("example.com/image"), "any"), /init --snapshots/);
   await assert.rejects(Volume.create("any"), /init --volume/);
   await assert.rejects(Sandbox.create({ volumeMounts: { "/data": "any" } }), /no such volume/);
   await assert.rejects(Sandbox.create("shell", { mcp: { any: {} } }), /MCP gateway is not supported/);
@@ -210,8 +207,7 @@ test("what is not supported says what to use", async () => {
   }
 });
 
-testNewest("a fork without snapshots in the class, and a pause with memory, are refused", async () => {
-  await assert.rejects(sandbox.fork(), /snapshots/);
+testNewest("a pause with memory is refused", async () => {
   await assert.rejects(sandbox.pause({ keepMemory: true }), /cannot keep memory/);
 });
 

@@ -36,7 +36,8 @@ func TestFullRoot_DefaultUser_IsAdded_AndStartsInItsHome(t *testing.T) {
 	root := s.as("root")
 	assert.Equal(t, want, root.sh("cd /; env -i HOME=/root /.omnia/sandbox-tools exec -- sh -c '"+whoAndWhere+"'"))
 	assert.Equal(t, "user", root.sh("pwck -qr && grpck -r && su user -c 'touch ~/file; stat -c %U ~/file'"))
-	assert.Equal(t, `"user" ALL=(ALL:ALL) NOPASSWD: ALL`, root.sh("cat /etc/sudoers.d/sandbox-tools"))
+	assert.Equal(t, `"user" ALL=(ALL:ALL) NOPASSWD: ALL
+Defaults:"user" env_keep += "PIP_BREAK_SYSTEM_PACKAGES"`, root.sh("cat /etc/sudoers.d/sandbox-tools"))
 
 	s.call("write_file", object{"path": "~/by/model", "content": "text"})
 	assert.Equal(t, "user:user\nuser:user", root.sh("stat -c %U:%G by by/model"))

@@ -221,6 +221,8 @@ def test_list_filters_and_pages(sdk, sandbox):
 
 
 def test_get_metrics(sdk, sandbox):
+    sandbox.files.write("measured", "some bytes")
+    until(lambda: sandbox.get_metrics()[-1].disk_used > 0)
     for latest in (sandbox.get_metrics()[-1], sdk.Sandbox.get_metrics(sandbox.sandbox_id)[-1]):
         assert 0 < latest.disk_used < latest.disk_total  # CPU and memory need a real pod's cgroup
         assert abs(latest.timestamp - datetime.now(UTC)) < timedelta(seconds=PATIENCE)
@@ -228,8 +230,6 @@ def test_get_metrics(sdk, sandbox):
 
 
 REFUSED = {
-    "create_snapshot": (lambda sdk, sandbox: sandbox.create_snapshot(), "snapshots"),
-    "fork": (lambda sdk, sandbox: sandbox.fork(), "snapshots"),
     "pause": (lambda sdk, sandbox: sandbox.pause(mode="full"), "cannot keep memory"),
     "on_timeout": (
         lambda sdk, _: sdk.Sandbox.create(lifecycle={"on_timeout": {"action": "pause", "mode": "full"}}),
@@ -247,10 +247,6 @@ REFUSED = {
     "mcp": (lambda sdk, _: sdk.Sandbox.create("shell", mcp={"any": {}}), "MCP gateway is not supported"),
     "get_mcp_token": (lambda sdk, sandbox: sandbox.get_mcp_token(), "runs everything as user"),
     "template": (lambda sdk, _: sdk.Sandbox.create("unknown"), "unknown"),
-    "build": (
-        lambda sdk, _: sdk.Template.build(e2b.Template().from_image("example.com/image"), "any"),
-        "init --snapshots",
-    ),
     "volume": (lambda sdk, _: sdk.Volume.create("any"), "init --volume"),
     "secret": (lambda sdk, _: sdk.Secret.create("any", "value"), "Connection"),
 }
