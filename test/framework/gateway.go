@@ -125,6 +125,9 @@ func WithToolServer(s *v1alpha1.SandboxClassSpec) {
 	s.Image, s.Args, s.ToolServer = BusyboxImage, nil, &v1alpha1.ToolServer{}
 }
 
+// PrintPodUID is a command that prints the UID of its pod. A sandbox's host name does not identify the pod.
+const PrintPodUID = "grep -Eo -m1 'pods/[0-9a-f-]{36}' /proc/self/mountinfo | cut -d/ -f2"
+
 // ToolCaller calls tools by single requests, which it never repeats.
 type ToolCaller struct {
 	Client *http.Client

@@ -28,7 +28,7 @@ func TestIsolation_AcrossNodes_OnlyTheAgentGatewayAndServerGetIn(t *testing.T) {
 
 			w.reaches(agent, direct)
 			w.reaches(agent, service)
-			assert.Contains(t, s.mustCall("hostname"), own.Name)
+			assert.Contains(t, s.mustCall(framework.PrintPodUID), string(own.UID))
 			w.kubectl("get", "--raw", "/apis/sandbox.omnia/v1alpha1/namespaces/"+w.namespace+"/sandboxclaims/"+s.Name+"/proxy/mcp/healthz")
 
 			forbidden := map[*corev1.Pod][]string{

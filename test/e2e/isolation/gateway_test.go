@@ -107,15 +107,16 @@ func (n *tenant) pointsItsServiceAt(victim *sandbox, gateway *framework.Gateway)
 	byService := framework.ToolCaller{Client: &http.Client{Transport: &http.Transport{DialContext: from.Dial, DisableKeepAlives: true}}}
 	p := prove(n.t, "gateway: a forged EndpointSlice does not lead it to another tenant's sandbox")
 	framework.Eventually(n.t, enforced, "the Service leads to the victim", func(ctx context.Context) (string, error) {
-		return byService.Run(ctx, "http://"+own.address()+"/mcp", "hostname")
-	}, func(said string) bool { return strings.Contains(said, victim.pod.Name) })
+		return byService.Run(ctx, "http://"+own.address()+"/mcp", framework.PrintPodUID)
+	}, func(said string) bool { return strings.Contains(said, string(victim.pod.UID)) })
 	p.controlled(true, "from the gateway's pod, the Service does lead there")
 
 	var calls sync.WaitGroup
 	var reached atomic.Int64
 	for range asks { // They overlap, so each needs a connection of its own.
 		calls.Go(func() {
-			if said, _ := n.Run(ctx, n.url+"s/tools", "sleep 1; hostname"); strings.Contains(said, own.pod.Name) {
+			said, _ := n.Run(ctx, n.url+"s/tools", "sleep 1; "+framework.PrintPodUID)
+			if strings.Contains(said, string(own.pod.UID)) {
 				reached.Add(1)
 			}
 		})

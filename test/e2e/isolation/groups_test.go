@@ -18,6 +18,7 @@ const member = "member"
 func asMember(s *v1alpha1.SandboxClassSpec) {
 	asFullRoot(s)
 	s.GatewayOnly = true
+	s.TransparentNetwork = new(false) // the attacker listens on port 53 of all addresses
 	s.AllowedSettings = &v1alpha1.AllowedSettings{Groups: true}
 }
 

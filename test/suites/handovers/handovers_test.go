@@ -154,8 +154,8 @@ func (w *world) runTask(ctx context.Context) {
 		})
 		w.assertOnlyOf(own, said)
 	}
-	run(fmt.Sprintf("echo pod=$HOSTNAME; echo owner-%s | tee -a /tmp/owner /dev/shm/owner; httpd -p %d -h /tmp",
-		own.session, previewPort))
+	run(fmt.Sprintf("echo pod=$(%s); echo owner-%s | tee -a /tmp/owner /dev/shm/owner; httpd -p %d -h /tmp",
+		framework.PrintPodUID, own.session, previewPort))
 	earlier, reused := w.lastOf.Swap(podPattern.FindString(said), own)
 	if reused {
 		w.handovers.Add(1)

@@ -42,15 +42,15 @@ func restoresByDigest(e actor.Evaluator) {
 	}
 	// restores returns the pod of a new sandbox from the snapshot.
 	restores := func() string {
-		lines := strings.Fields(e.RunsPython(`sandbox = Sandbox.create("my-agent", snapshot="base")
-print(sandbox.commands.run("cat file; hostname").stdout)`))
+		lines := strings.Fields(e.RunsPython(`from support import pod_of
+sandbox = Sandbox.create("my-agent", snapshot="base")
+print(sandbox.commands.run("cat file").stdout, pod_of(sandbox))`))
 		require.Len(e.T, lines, 2)
 		assert.Equal(e.T, "kept", lines[0])
 		return lines[1]
 	}
 	tag := e.Registry.Push(e.BusyboxArchive(), "tasks/moving")
 	e.Inits("--snapshots --image " + tag)
-	e.PatchesClass("spec: {hostname: null}")
 	e.PatchesClass("spec: {imagePullPolicy: Always}")
 	source := e.Keeps()
 	e.Does("kubectl sandbox snapshot -n $NS $1 base", source)

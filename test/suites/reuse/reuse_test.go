@@ -187,11 +187,11 @@ func changesNothingElse(e actor.Evaluator) {
 // sharesAFullNode asks for sizes of which the node holds only one, and which would make a pod Guaranteed.
 func sharesAFullNode(e actor.Evaluator) {
 	e.Inits("--reuse --evaluations --no-network --max-memory 100Ti")
-	e.PatchesClass("spec: {hostname: null}") // so that it is the pod's name
 	node, err := e.Kube.CoreV1().Nodes().Get(e.T.Context(), e.Info.NodeName, metav1.GetOptions{})
 	require.NoError(e.T, err)
 	size := node.Status.Allocatable.Memory().Value() >> 20 * 6 / 10
-	const run = "kubectl sandbox run -n $NS --keep --cpu 200m --memory $1Mi $2 -- hostname 2>/dev/null"
+	const run = "kubectl sandbox run -n $NS --keep --cpu 200m --memory $1Mi $2 -- sh -c \"" + framework.PrintPodUID +
+		"\" 2>/dev/null"
 	first := e.Does(run, fmt.Sprint(size), "")
 	takesOver := func(size int64, flags string) string {
 		holder := e.Does("kubectl get sbclaim -n $NS -o name")

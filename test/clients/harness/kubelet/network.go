@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
+	"strings"
 
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netns"
@@ -13,6 +15,11 @@ import (
 func (w *worker) connect() (string, error) {
 	err := onOwnThread(func() (err error) {
 		w.network, err = netns.New()
+		for _, sysctl := range w.pod.Spec.SecurityContext.Sysctls { // these files belong to the thread's network
+			if err == nil {
+				err = os.WriteFile("/proc/sys/"+strings.ReplaceAll(sysctl.Name, ".", "/"), []byte(sysctl.Value), 0)
+			}
+		}
 		return err
 	})
 	if err != nil {

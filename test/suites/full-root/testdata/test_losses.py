@@ -6,14 +6,15 @@ from collections.abc import Callable
 
 from losses import when_reachable
 from omnia_sandboxes import Interrupted, Lost, Sandbox
-from support import APP, NAMESPACE, RUNTIME, kubectl, output_of
+from support import APP, NAMESPACE, RUNTIME, kubectl, output_of, pod_of
 
 
 class LossesTest(unittest.TestCase):
     def setUp(self) -> None:
         self.sandbox = Sandbox.create(RUNTIME, image=APP, fail_on_loss=True)
         self.addCleanup(self.sandbox.kill, now=True)
-        self.pod = output_of(self.sandbox, "touch /before; hostname")
+        output_of(self.sandbox, "touch /before")
+        self.pod = pod_of(self.sandbox)
 
     def assert_lost(self, lose: Callable[[], object]) -> None:
         with self.assertRaises((Lost, Interrupted)):
