@@ -36,6 +36,6 @@ try:
 except Forbidden as refusal:
     print(refusal)
 print(Sandbox.list("my-agent"))`
-	output := harness.NewNamespace(t).Run(`python3 -c "$1"`, program)
+	output := harness.NewNamespace(t, "--snapshots=false").Run(`python3 -c "$1"`, program)
 	assert.Regexp(t, `no snapshots .*: use a class with one of them, or leave out suspendAtEnd\n\[\]$`, output)
 }

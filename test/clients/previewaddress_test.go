@@ -25,10 +25,10 @@ func TestPreview_TheClassDeterminesTheAddressThatTheApplicationSees(t *testing.T
 	}
 
 	page, token := start(`{"publicPreviews": true}`)
-	assert.Equal(t, "200 none", get(t, nginx, page, token), "as init sets it")
-	assert.Equal(t, "200 none", get(t, nginx, page, nil), "as init sets it, for a public visitor")
+	assert.Equal(t, "200 none", get(t, nginx, page, token), "by default")
+	assert.Equal(t, "200 none", get(t, nginx, page, nil), "by default, for a public visitor")
 
-	page, token = start(`{"previewAddress": null}`)
+	page, token = start(`{"previewAddress": "Forwarded"}`)
 	assert.Regexp(t, `^200 3000-\w+\.previews\.localhost:8080$`, get(t, nginx, page, token))
 	assert.Regexp(t, `^200 3000-\w+\.previews\.localhost:8080$`, get(t, nginx, page, nil), "for a public visitor")
 }

@@ -108,8 +108,6 @@ class Package(unittest.TestCase):
         self.assertEqual((info.session, info.state), ("python", "running"))
         self.assertLess(info.end_at, info.keep_until)
         self.assertEqual(Sandbox.list("my-agent", metadata={"language": "none"}), [])
-        with self.assertRaisesRegex(SandboxError, "workspace"):
-            self.sandbox.suspend()
         with self.assertRaisesRegex(SandboxError, "settings.variables"):
             Sandbox.create("my-agent", envs={"A": "a" * 40_000})
 

@@ -24,7 +24,7 @@ def values_until_lost():
     for _ in range(900):
         try:
             value, state = sandbox.commands.run(
-                'echo "[$API_KEY]" $(test -e /tmp/old && echo old || echo new)'
+                'echo "[$API_KEY]" $(test -e /dev/shm/old && echo old || echo new)'
             ).stdout.split()
         except Interrupted, Lost, NotReady:
             continue
@@ -36,7 +36,7 @@ def values_until_lost():
 
 
 def survives(what, lose):
-    sandbox.files.write("/tmp/old", "")
+    sandbox.commands.run("touch /dev/shm/old")  # no snapshot keeps it
     lose()
     print(f"{what}:", values_until_lost())
 
