@@ -4,7 +4,10 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"k8s.io/apimachinery/pkg/api/resource"
 
+	"github.com/altairalabs/omnia-sandboxes/internal/protocol/disklimit"
+	"github.com/altairalabs/omnia-sandboxes/pkg/apiserver"
 	"github.com/altairalabs/omnia-sandboxes/test/clients/harness"
 )
 
@@ -15,6 +18,16 @@ func withShortTimeoutForMCP(t *testing.T) *harness.Namespace {
 		`{"spec": {"toolServer": {"defaultTimeoutSeconds": 1}}}`)
 	ns.Run(`kubectl patch -n $NS agentruntime my-agent --type=merge -p '{"spec": {"sandbox": {"releaseGrace": "1s"}}}'`)
 	return ns
+}
+
+func TestDefaultDisk_WhenItIsFull_FitsIntoASuspension(t *testing.T) {
+	t.Parallel()
+	const limit = "kubectl get sbc -n $NS my-agent-shell -o jsonpath={.spec.resources.limits.ephemeral-storage}"
+	disk := resource.MustParse(harness.NewNamespace(t).Run(limit))
+	fullest := disklimit.Limit{Bytes: disk.Value()}.Backstop()
+	snapshots := apiserver.NewOptions().Snapshots
+	assert.LessOrEqual(t, fullest, snapshots.MaxSize.Value())
+	assert.LessOrEqual(t, fullest, snapshots.NamespaceSize.Value())
 }
 
 func TestPython_Defaults(t *testing.T) {

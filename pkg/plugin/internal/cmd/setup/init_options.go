@@ -68,7 +68,8 @@ var options = []option{
 		"The `SIZE` of all that it writes, apart from a workspace and data volumes"},
 	{"", "disk-request", text, disk.setRequest, ""},
 	{eachSandbox, "workdir", text, setWorkdir, "Start commands in this `FOLDER` of the image, instead of /work"},
-	{eachSandbox, "root", toggle, userNamed(v1alpha1.RootUser), "Run as root, in a user namespace and without capabilities"},
+	{eachSandbox, "root", toggle, userNamed(v1alpha1.RootUser),
+		"Run as root, in a user namespace and without capabilities"},
 	{eachSandbox, "full-root", toggle, switchOf(func(c *class) *bool { return &c.FullRoot }),
 		"Run as root with a container's usual capabilities, in a user namespace, so that system packages, su and " +
 			"sudo work. An administrator must allow this for the namespace"},
@@ -90,8 +91,7 @@ var options = []option{
 	{choices, "max-memory", text, memory.setMaximum, "Memory up to this `SIZE`"},
 	{choices, "max-disk", text, disk.setMaximum, "A disk up to this `SIZE`"},
 	{choices, "max-gpus", text, setMaxGPUs, "Up to this `NUMBER` of GPUs"},
-	{choices, "gpu-resource", text, setGPUResource,
-		"The extended `RESOURCE` that is a GPU on the nodes, if it is not " + nvidiaGPU},
+	{choices, "gpu-resource", text, setGPUResource, "The extended `RESOURCE` that is a GPU on the nodes"},
 	{choices, "groups", toggle, setGroups, "Groups of sandboxes that reach each other, such as an " +
 		"application and its database. It implies --full-root and --gateway-only"},
 }
@@ -210,7 +210,8 @@ type size struct {
 }
 
 var (
-	cpu    = size{"cpu", corev1.ResourceCPU, "50m", settings.ParseCPU, func(a *allowed) **resource.Quantity { return &a.MaxCPU }}
+	cpu = size{"cpu", corev1.ResourceCPU, "50m", settings.ParseCPU,
+		func(a *allowed) **resource.Quantity { return &a.MaxCPU }}
 	memory = size{"memory", corev1.ResourceMemory, "64Mi", settings.ParseSize,
 		func(a *allowed) **resource.Quantity { return &a.MaxMemory }}
 	disk = size{"disk", corev1.ResourceEphemeralStorage, "32Mi", settings.ParseSize,
@@ -294,10 +295,11 @@ func setMaxGPUs(o *objects, value string) error {
 }
 
 func setGPUResource(o *objects, value string) error {
-	if o.spec().GPUs == nil {
+	if o.spec().GPUs != nil {
+		o.spec().GPUs.Resource = corev1.ResourceName(value)
+	} else if value != nvidiaGPU {
 		return errors.New("--gpu-resource needs --max-gpus: say how many a sandbox may have")
 	}
-	o.spec().GPUs.Resource = corev1.ResourceName(value)
 	return nil
 }
 

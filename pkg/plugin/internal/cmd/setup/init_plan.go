@@ -75,7 +75,8 @@ func (o *initOptions) plan(ctx context.Context) (*plan, error) {
 	}
 	p.changes, err = o.reader.ChangesTo(p.objects...)
 	if after.pool == nil && before.pool != nil && o.reader.Exists(before.pool) {
-		p.changes = append(p.changes, edit.Change{Object: before.pool, Deletes: true, Done: edit.Describe(before.pool) + " deleted"})
+		done := edit.Describe(before.pool) + " deleted"
+		p.changes = append(p.changes, edit.Change{Object: before.pool, Deletes: true, Done: done})
 	}
 	return p, err
 }
@@ -139,7 +140,7 @@ func (o *initOptions) load(ctx context.Context) (*objects, error) {
 	return all, all.readConnections(ctx, o.reader)
 }
 
-// loadClass reads the class and the pool. A class that exists gets no pool by default, because it may have had one.
+// loadClass reads the class and the pool. A runtime that is set up gets no pool by default, because it may have had one.
 func (o *initOptions) loadClass(ctx context.Context, all *objects) error {
 	ref := sandboxspec.ClassOf(*all.declared())
 	if ref.Kind != v1alpha1.SandboxClassKind {
@@ -153,10 +154,12 @@ func (o *initOptions) loadClass(ctx context.Context, all *objects) error {
 	}
 	if found {
 		all.class = class
-		all.pool = nil
 	} else {
 		all.class.SetName(ref.Name)
 		all.arrangeFolders()
+	}
+	if found && o.reader.Exists(all.runtime) {
+		all.pool = nil
 	}
 	var pools v1alpha1.SandboxPoolList
 	err = o.reader.List(ctx, &pools)
@@ -210,7 +213,7 @@ func (o *initOptions) fitPool(all *objects) error {
 	case isUnusable && isNamed:
 		return errors.New("--pool cannot be combined with a project or a session's directory, because a sandbox " +
 			"gets those when its pod starts: leave it out")
-	case isUnusable:
+	case isUnusable && (o.named["project"]+o.named["work"] != "" || !o.reader.Exists(all.pool)):
 		all.pool = nil
 	case !isNamed || o.named["max-sandboxes"] != "":
 	case !o.reader.Exists(all.runtime) || *all.pool.Spec.Replicas >= limit:

@@ -20,7 +20,8 @@ const on, off = "true", "false"
 // a full disk.
 var defaults = values{
 	"image": "python:3.15-slim", "cpu": "1", "cpu-request": "50m", "memory": "2Gi", "memory-request": "64Mi",
-	"disk": "8Gi", "disk-request": "", "pool": "1", "max-sandboxes": "10", "idle-timeout": "30m",
+	"disk": "8Gi", "disk-request": "",
+	"pool": "1", "max-sandboxes": "10", "idle-timeout": "30m", "gpu-resource": nvidiaGPU,
 }
 
 // implied lists what an option brings with it when it is turned on. An earlier row takes precedence.
