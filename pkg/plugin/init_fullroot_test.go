@@ -84,6 +84,7 @@ func TestInit_FullRoot_LeavesTheImageAsItIs(t *testing.T) {
 
 	small := printedClass(t, "--full-root --disk 100Mi --memory 512Mi").Spec.Resources
 	assert.Equal(t, "512Mi", small.Limits.Memory().String())
+	assert.Equal(t, "64Mi", small.Requests.Memory().String())
 	assert.Equal(t, "100Mi", small.Limits.StorageEphemeral().String())
 	assert.Equal(t, "100Mi", small.Requests.StorageEphemeral().String())
 }

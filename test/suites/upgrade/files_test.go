@@ -11,7 +11,7 @@ import (
 func leavesDisks(p actor.Person) (check func()) {
 	p.Does(`kubectl label --overwrite namespace $NS \
 		sandbox.omnia/full-root=allowed pod-security.kubernetes.io/enforce=baseline`)
-	p.Does("kubectl sandbox init -n $NS --snapshots --full-root --image $1 --apply", framework.BusyboxImage)
+	p.Does("kubectl sandbox init -n $NS --pool 0 --snapshots --full-root --image $1 --apply", framework.BusyboxImage)
 	p.WritesDockerfile("FROM " + framework.BusyboxImage + "\nCOPY Dockerfile /\nENV KIND=template\n")
 	p.Does(actor.BuildsApp)
 	suspended := p.KeepsAfter("echo first disk >/tmp/file")

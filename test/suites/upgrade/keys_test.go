@@ -37,7 +37,7 @@ func leavesKeyAndVariables(p actor.Person) (check func()) {
 
 // initsWithKey creates a runtime whose sandboxes can be suspended, and a key for it.
 func initsWithKey(p actor.Person) actor.Agent {
-	p.Does("kubectl sandbox init -n $NS --e2b --image $1 --apply", framework.BusyboxImage)
+	p.Does("kubectl sandbox init -n $NS --pool 0 --e2b --image $1 --apply", framework.BusyboxImage)
 	a := p.WithToken()
 	a.Token = p.Does(`eval "$(kubectl sandbox key create -n $NS my-agent 2>/dev/null)"; echo "$E2B_API_KEY"`)
 	require.NotEmpty(p.T, a.Token, "kubectl sandbox key create has failed")

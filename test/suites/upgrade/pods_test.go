@@ -22,7 +22,7 @@ const awaitClaims = "kubectl wait -n $NS sbclaim --all --for=condition=Ready --t
 // leavesReusedPod leaves the second claim of a pod. check uses and ends that claim. Its pod has another release's tool
 // server, so it is not handed over again, but the next pod is.
 func leavesReusedPod(p actor.Person) (check func()) {
-	p.Does("kubectl sandbox init -n $NS --reuse --image $1 --apply", framework.BusyboxImage)
+	p.Does("kubectl sandbox init -n $NS --pool 0 --reuse --image $1 --apply", framework.BusyboxImage)
 	const endClaims = "kubectl delete sbclaim -n $NS --all"
 	reusesPod := func() {
 		assert.Contains(p.T, p.WithToken().RunsInSession("first", "ls file; echo first >file"), "No such file")
@@ -44,7 +44,7 @@ func leavesReusedPod(p actor.Person) (check func()) {
 func leavesGroup(p actor.Person) (check func()) {
 	p.Does(`kubectl label --overwrite namespace $NS \
 		sandbox.omnia/full-root=allowed pod-security.kubernetes.io/enforce=baseline`)
-	p.Does("kubectl sandbox init -n $NS --groups --image $1 --apply", framework.BusyboxImage)
+	p.Does("kubectl sandbox init -n $NS --pool 0 --groups --image $1 --apply", framework.BusyboxImage)
 	const group = `"group": {"members": [{"name": "default", "networks": [{"name": "back"}]},
 		{"name": "web", "networks": [{"name": "back"}]}]}`
 	acquiresInstance(p, "group", "default", group)
@@ -60,7 +60,7 @@ func leavesGroup(p actor.Person) (check func()) {
 
 // leavesListOfHosts leaves a claim that reaches one of its two hosts. check finds that list in force, and replaces it.
 func leavesListOfHosts(p actor.Person) (check func()) {
-	p.Does("kubectl sandbox init -n $NS --allow a.example.com --allow b.example.com --image $1 --apply",
+	p.Does("kubectl sandbox init -n $NS --pool 0 --allow a.example.com --allow b.example.com --image $1 --apply",
 		framework.BusyboxImage)
 	claim := acquiresInstance(p, "listed", "default", `"hosts": {"allow": ["a.example.com"]}`)
 	p.Does(awaitClaims)

@@ -9,7 +9,7 @@ import (
 
 // leavesDataVolume leaves a sandbox that has written to a volume. check reads the file there, and in a new sandbox.
 func leavesDataVolume(p actor.Person) (check func()) {
-	p.Does("kubectl sandbox init -n $NS --root --volume data:/data:rw --max-gpus 1 --image $1 --apply",
+	p.Does("kubectl sandbox init -n $NS --pool 0 --root --volume data:/data:rw --max-gpus 1 --image $1 --apply",
 		framework.BusyboxImage)
 	claim := p.KeepsAfter("echo stored >/data/file; echo own >file")
 	return func() {
@@ -22,7 +22,7 @@ func leavesDataVolume(p actor.Person) (check func()) {
 // leavesTransparentNetwork leaves a sandbox with plain TCP. check finds that its name server still asks the proxy,
 // and that the host has kept its address.
 func leavesTransparentNetwork(p actor.Person) (check func()) {
-	p.Does("kubectl sandbox init -n $NS --transparent-network --tcp db.example.com:5432 --image $1 --apply",
+	p.Does("kubectl sandbox init -n $NS --pool 0 --transparent-network --tcp db.example.com:5432 --image $1 --apply",
 		framework.BusyboxImage)
 	claim := p.Keeps()
 	const addresses = "kubectl get services -n $NS -o jsonpath={..spec.clusterIP}"

@@ -191,6 +191,9 @@ func (o *initOptions) edit(ctx context.Context, before *objects) (*objects, erro
 		return nil, err
 	}
 	after.followDisk(before)
+	if before.spec().Resources.Requests.Memory().Equal(usualMemoryRequest(before.spec())) {
+		after.spec().Resources.Requests[corev1.ResourceMemory] = usualMemoryRequest(after.spec())
+	}
 	o.volumes.addTo(after.spec())
 	if err := o.access.grant(ctx, o.reader, after, "", o.ErrOut); err != nil {
 		return nil, err

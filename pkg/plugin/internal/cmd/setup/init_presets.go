@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/altairalabs/omnia-sandboxes/apis/sandbox/v1alpha1"
 )
@@ -37,7 +38,7 @@ var implied = []struct {
 	{"work", values{"gateway-only": on, "cpu": "4", "memory": "4Gi"}},
 	{"groups", values{"full-root": on, "gateway-only": on, "max-sandboxes": fmt.Sprint(v1alpha1.MaxGroupMembers)}},
 	{"reuse", values{"gateway-only": on}},
-	{"full-root", values{"memory-request": "256Mi", "disk-request": "256Mi"}},
+	{"full-root", values{"disk-request": "256Mi"}},
 	{"images", values{"max-cpu": "4", "max-memory": "8Gi", "max-disk": "20Gi"}},
 }
 
@@ -93,6 +94,19 @@ func (o *objects) set(chosen values) error {
 		}
 	}
 	return nil
+}
+
+// usualMemoryRequest returns what init reserves for a class. A caller's larger sandbox keeps the proportion.
+func usualMemoryRequest(class *v1alpha1.SandboxClassSpec) resource.Quantity {
+	const least, mostForEvaluations, share = 64 << 20, 256 << 20, 8
+	bytes := int64(least)
+	if class.FullRoot {
+		bytes = max(class.Resources.Limits.Memory().Value()/share>>20<<20, least)
+	}
+	if class.Evaluations {
+		bytes = min(bytes, mostForEvaluations)
+	}
+	return *resource.NewQuantity(bytes, resource.BinarySI)
 }
 
 // fitSizes keeps the class's own size within what a caller may ask for, who would otherwise get more by asking for
