@@ -1,7 +1,7 @@
 package cli
 
 import (
-	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -29,10 +29,10 @@ func (g *FlagGroups) Named(heading string) *pflag.FlagSet {
 // AddTo gives a command the groups. Its help lists them after the flags that it has already.
 func (g *FlagGroups) AddTo(cmd *cobra.Command) {
 	cmd.InitDefaultHelpFlag()
-	help := "Flags:\n" + cmd.Flags().FlagUsages()
+	sections := []string{"Flags:\n" + cmd.Flags().FlagUsages()}
 	for _, group := range *g {
-		help += fmt.Sprintf("\n%s:\n%s", group.Name(), group.FlagUsages())
+		sections = append(sections, group.Name()+":\n"+group.FlagUsages())
 		cmd.Flags().AddFlagSet(group)
 	}
-	cmd.Annotations = map[string]string{FlagsAnnotation: help}
+	cmd.Annotations = map[string]string{FlagsAnnotation: strings.Join(sections, "\n")}
 }
