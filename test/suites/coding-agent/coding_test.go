@@ -51,7 +51,7 @@ func fixesATest(c actor.Coder) {
 	c.Inits(framework.DebianImage, "--allow "+doubles.PackagesHost+" --ca-file "+c.Hosts.CAFile)
 	c.Does("kubectl create secret generic -n $NS forge --from-literal=token=$1", doubles.ForgeKey)
 	const allow = "kubectl sandbox allow -n $NS $1 --secret forge --username $2 --ca-file $3"
-	assert.Contains(c.T, c.Does(allow, doubles.ForgeHost, doubles.ForgeUser, c.Hosts.CAFile), "AgentRuntime my-agent now binds")
+	assert.Contains(c.T, c.Does(allow, doubles.ForgeHost, doubles.ForgeUser, c.Hosts.CAFile), "AgentRuntime my-agent changed")
 	assert.Equal(c.T, "Nothing had to be changed.", c.Does(allow, doubles.ForgeHost, doubles.ForgeUser, c.Hosts.CAFile))
 
 	agent := connects(c.WithToken())

@@ -144,8 +144,8 @@ func (a *access) add(ctx context.Context, r *edit.Reader, o *objects, c *v1alpha
 		}
 		c = existing
 	}
-	o.connections = slices.DeleteFunc(o.connections, func(other *v1alpha1.Connection) bool { return other.Name == c.Name })
-	o.connections = append(o.connections, c)
+	isSame := func(other *v1alpha1.Connection) bool { return other.Name == c.Name }
+	o.connections = append(slices.DeleteFunc(o.connections, isSame), c)
 	return o.bind(ctx, r, c.Name)
 }
 

@@ -60,7 +60,7 @@ func (o *objects) arrangeFolders() {
 	spec.Env = slices.DeleteFunc(spec.Env, func(variable v1alpha1.EnvVar) bool {
 		return variable.Name == "HOME" && (variable.Value == sandboxHome || variable.Value == e2bHome)
 	})
-	if home != "" && !slices.ContainsFunc(spec.Env, func(variable v1alpha1.EnvVar) bool { return variable.Name == "HOME" }) {
+	if home != "" && !slices.ContainsFunc(spec.Env, func(e v1alpha1.EnvVar) bool { return e.Name == "HOME" }) {
 		spec.Env = append(spec.Env, v1alpha1.EnvVar{Name: "HOME", Value: home})
 	}
 	if layout.e2b {
@@ -91,7 +91,8 @@ func (o *objects) arrangeFolders() {
 		isInTheWay := func(other v1alpha1.ScratchVolume) bool {
 			return other.Name == volume.Name || other.MountPath == volume.MountPath
 		}
-		if slices.ContainsFunc(fs.Scratch, isInTheWay) || fs.Workspace != nil && fs.Workspace.MountPath == volume.MountPath {
+		isWorkspace := fs.Workspace != nil && fs.Workspace.MountPath == volume.MountPath
+		if isWorkspace || slices.ContainsFunc(fs.Scratch, isInTheWay) {
 			continue
 		}
 		volume.SizeLimit = cmp.Or(sizes[volume.Name], disk)

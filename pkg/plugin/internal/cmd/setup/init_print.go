@@ -10,8 +10,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
-
-	omniav1alpha1 "github.com/altairalabs/omnia-sandboxes/apis/omnia/v1alpha1"
 )
 
 var comments = map[string]string{
@@ -72,11 +70,11 @@ func (o *initOptions) explainOmnia(all *objects) error {
 	if err != nil || len(changes) == 0 {
 		return err
 	}
-	registry, err := yaml.Marshal(omniav1alpha1.ToolRegistrySpec{Sandboxes: []omniav1alpha1.RegistrySandbox{*all.declared()}})
+	registry, err := yaml.Marshal(map[string][]any{"sandboxes": {all.declared()}})
 	if err != nil {
 		return err
 	}
-	agent, err := yaml.Marshal(omniav1alpha1.AgentRuntimeSpec{Sandbox: all.runtime.Spec.Sandbox})
+	agent, err := yaml.Marshal(map[string]any{"sandbox": all.runtime.Spec.Sandbox})
 	fmt.Fprintf(o.ErrOut, "This cluster has Omnia, so init leaves out the ToolRegistry and the AgentRuntime. Put this "+
 		"into the spec of your ToolRegistry:\n\n%s\nand this into the spec of the AgentRuntime that refers to it:\n\n%s\n",
 		registry, agent)

@@ -109,7 +109,8 @@ func (o *initOptions) planVolumes(ctx context.Context, p *plan) error {
 		command := datavolumes.CommandToLabel(in, name, volume.Access)
 		switch err := o.cluster.Get(ctx, name, claim); {
 		case apierrors.IsNotFound(err) && volume.Writable():
-			p.objects = append(p.objects, newVolumeClaim(name, map[string]string{v1alpha1.LabelMount: string(volume.Access)}))
+			labels := map[string]string{v1alpha1.LabelMount: string(volume.Access)}
+			p.objects = append(p.objects, newVolumeClaim(name, labels))
 		case apierrors.IsNotFound(err) && o.apply:
 			return fmt.Errorf("PersistentVolumeClaim %[1]s does not exist in namespace %s: create and fill it "+
 				"first, or give --volume %[1]s:rw for a new and empty one", name, in)
