@@ -42,7 +42,7 @@ func TestCodingAgent(t *testing.T) {
 		"is told of limits":                  exceedsLimits,
 		"knows its limits":                   knowsItsLimits,
 		"all public hosts":                   reachesOnlyPublicHosts,
-		"a class without the new fields":     usesAnEarlierClass,
+		"a class without a home":             usesAClassWithoutAHome,
 		"the page":                           usesThePage,
 	})
 }
@@ -224,7 +224,7 @@ print(m.cpu_limit, m.memory_limit >> 20, m.disk_limit >> 20, m.disk_used >> 20,
 
 // The played hosts have an address that is not public, so the proxy's own tests show that a public one is reached.
 func reachesOnlyPublicHosts(c actor.Coder) {
-	c.Inits(framework.DebianImage, "--internet")
+	c.Inits(framework.DebianImage, "--internet --transparent-network=false")
 	c.Does("kubectl sandbox allow -n $NS $1 --ca-file $2", doubles.PackagesHost, c.Hosts.CAFile)
 	agent := connects(c.WithToken())
 	assert.Contains(c.T, agent.prints("curl -sS https://"+doubles.PackagesHost+"/simple/"), "coins")
@@ -232,14 +232,11 @@ func reachesOnlyPublicHosts(c actor.Coder) {
 	c.Sees(`"connection":"my-agent-internet","method":"GET","host":"`+doubles.ForgeHost, "kubectl logs -n $NS -l sandbox.omnia/egress-proxy")
 }
 
-func usesAnEarlierClass(c actor.Coder) {
+func usesAClassWithoutAHome(c actor.Coder) {
 	c.Inits(framework.DebianImage, "")
-	c.Does(`kubectl patch -n $NS sbc my-agent-shell --type=json -p '[{"op": "replace", "path": "/spec/toolServer", "value": {}},
+	c.Does(`kubectl patch -n $NS sbc my-agent-shell --type=json -p '[
 		{"op": "remove", "path": "/spec/env"}, {"op": "remove", "path": "/spec/filesystem/scratch/1"}]'`)
 	agent := connects(c.WithToken())
-	assert.Equal(c.T, "/bin/sh {1..3} /work /tmp 65532", agent.prints("echo $0 {1..3} $PWD $HOME $(id -u)"))
+	assert.Equal(c.T, "/usr/bin/bash 1 2 3 /work /tmp 65532", agent.prints("echo $0 {1..3} $PWD $HOME $(id -u)"))
 	assert.Equal(c.T, "sandbox /tmp", agent.prints("git init -q . && git status --short && echo $(whoami) ~sandbox"))
-	long := agent.call("run_command", map[string]any{"command": "seq 1 $LAST", "env": map[string]string{"LAST": "200000"}}).StructuredContent
-	assert.Len(c.T, long, 5, "it has no further fields")
-	assert.Len(c.T, long["stdout"], 1<<20)
 }

@@ -88,9 +88,9 @@ func showsWhatASandboxDoes(p ui.Page) {
 sandbox = omnia_sandboxes.Sandbox.connect("my-agent", "s")
 sandbox.commands.run(sys.argv[1])
 sandbox.commands.run(sys.argv[2], background=True)`,
-		"curl -s https://"+doubles.PackagesHost+"/simple/; curl -s https://"+doubles.ForgeHost+":8443 || true", "sleep 600; echo '"+ui.Markup+"'")
+		"curl -s https://"+doubles.PackagesHost+"/simple/; curl -s https://"+doubles.ForgeHost+" || true", "sleep 600; echo '"+ui.Markup+"'")
 	opensSandbox(p, claim)
-	allow := "kubectl sandbox allow " + doubles.ForgeHost + " --port 8443 -n " + p.NS + " --runtime my-agent --sandbox shell"
+	allow := "kubectl sandbox allow " + doubles.ForgeHost + " -n " + p.NS + " --runtime my-agent --sandbox shell"
 	p.Shows("sandbox", "GET "+doubles.PackagesHost+"/simple/", "HostNotAllowed", allow, "sleep 600; echo '"+ui.Markup, ":7083")
 	p.Sees("Limit 1.00 cores")
 	p.Resizes(1000, 1300, "light")

@@ -214,7 +214,7 @@ var (
 		func(a *allowed) **resource.Quantity { return &a.MaxCPU }}
 	memory = size{"memory", corev1.ResourceMemory, "64Mi", settings.ParseSize,
 		func(a *allowed) **resource.Quantity { return &a.MaxMemory }}
-	disk = size{"disk", corev1.ResourceEphemeralStorage, "32Mi", settings.ParseSize,
+	disk = size{"disk", corev1.ResourceEphemeralStorage, "1Mi", settings.ParseSize,
 		func(a *allowed) **resource.Quantity { return &a.MaxDisk }}
 )
 
