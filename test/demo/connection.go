@@ -76,7 +76,7 @@ func callOutside(ctx context.Context, s *story, c *framework.Cluster) error {
 		for _, step := range [][2]string{
 			{"curl -sS https://" + framework.TrackerHost + "/v1/me", "robot"},
 			{"curl -sS -X DELETE https://" + framework.TrackerHost + "/v1/me", "RequestNotAllowed"},
-			{"curl -sS https://example.org", "403"},
+			{"curl -sS https://example.org", "Could not resolve host"},
 			{"env | grep -c " + framework.TrackerToken, "0"},
 		} {
 			err := s.ask("in the sandbox online/main: "+step[0], func() (string, error) {

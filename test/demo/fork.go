@@ -21,7 +21,7 @@ func forkSandbox(ctx context.Context, s *story, c *framework.Cluster) error {
 		return err
 	}
 	err := askKubectl(ctx, s, c,
-		"create namespace "+forkNamespace, "sandbox init --image "+framework.BusyboxImage+" --snapshots --apply"+in)
+		"create namespace "+forkNamespace, "sandbox init --image "+framework.BusyboxImage+" --apply"+in)
 	if err != nil {
 		return err
 	}

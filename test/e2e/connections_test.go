@@ -64,7 +64,7 @@ print(r.urlopen("` + me + `", context=c).read())'`,
 	}
 	out, err := w.Shell(t.Context(), pod, "/", "wget -Y off -qO- http://"+framework.TrackerHost+"/v1/me; ! curl -sS https://example.org 2>&1")
 	require.NoError(t, err)
-	assert.Regexp(t, `(?s)robot.*CONNECT tunnel failed, response 403`, out)
+	assert.Regexp(t, `(?s)robot.*Could not resolve host`, out)
 }
 
 func TestConnection_SecretMissingCreatedAndChanged_TheSandboxGoesOn(t *testing.T) {

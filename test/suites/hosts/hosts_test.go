@@ -42,9 +42,9 @@ func usesE2B(e actor.Evaluator) {
 
 func usesThePlugin(e actor.Evaluator) {
 	initsWithTwoHosts(e, "")
-	const run = "kubectl sandbox run -n $NS --hosts=$1 -- curl -s http://" + framework.TrackerHost
+	const run = "kubectl sandbox run -n $NS --hosts=$1 -- curl -sS http://" + framework.TrackerHost
 	assert.Contains(e.T, e.Does(run, framework.TrackerHost), "who are you?")
-	assert.Contains(e.T, e.Does(run, ""), "HostNotListed")
+	assert.Contains(e.T, e.Fails(run, ""), "Could not resolve host")
 	assert.Contains(e.T, e.Fails(run, "other.example.com"), "no Connection of the sandbox allows other.example.com")
 
 	e.Creates("chat", "")

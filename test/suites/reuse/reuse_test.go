@@ -114,7 +114,7 @@ func reachesNoHostWhileFree(e actor.Evaluator) {
 	pod := e.PodOfClaim(e.KeepsAfter(fetch))
 	e.Does(endClaims)
 	e.Sees("1", "kubectl get sbx -n $NS -o jsonpath={..use.number}")
-	assert.Contains(e.T, e.Fails("kubectl exec -n $NS $1 -c sandbox -- "+fetch, pod.Name), "403")
+	assert.Contains(e.T, e.Fails("kubectl exec -n $NS $1 -c sandbox -- "+fetch, pod.Name), "Could not resolve")
 	second := e.KeepsAfter(fetch)
 	assert.Equal(e.T, pod.UID, e.PodOfClaim(second).UID)
 	e.Sees(second, "kubectl logs -n $NS -l "+v1alpha1.LabelEgressProxy)

@@ -3,6 +3,7 @@ package faults
 import (
 	"context"
 	"os"
+	"strconv"
 	"syscall"
 	"time"
 
@@ -80,6 +81,9 @@ func Stops(p actor.Person, process *os.Process) {
 	p.T.Helper()
 	require.NoError(p.T, process.Signal(syscall.SIGSTOP))
 	p.T.Cleanup(func() { _ = process.Signal(syscall.SIGCONT) }) // it may be dead
+	// Its threads run on until one of them has seen the signal.
+	const states = `echo states: $(grep -h ^State: /proc/$1/task/*/status | cut -c8 | sort -u).`
+	p.Sees("states: T.", states, strconv.Itoa(process.Pid))
 }
 
 func ProcessOf(p actor.Person, pod *corev1.Pod, program string) *os.Process {
