@@ -60,7 +60,7 @@ func leavesGroup(p actor.Person) (check func()) {
 
 // leavesListOfHosts leaves a claim that reaches one of its two hosts. check finds that list in force, and replaces it.
 func leavesListOfHosts(p actor.Person) (check func()) {
-	p.Does("kubectl sandbox init -n $NS --pool 0 --allow a.example.com --allow b.example.com --image $1 --apply",
+	p.Does("kubectl sandbox init -n $NS --pool 0 --transparent-network=false --allow a.example.com,b.example.com --image $1 --apply",
 		framework.BusyboxImage)
 	claim := acquiresInstance(p, "listed", "default", `"hosts": {"allow": ["a.example.com"]}`)
 	p.Does(awaitClaims)
