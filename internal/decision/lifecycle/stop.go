@@ -29,7 +29,10 @@ func StopAt(now time.Time, suspend bool) *v1alpha1.Stop {
 
 // CanSuspend reports whether a Sandbox keeps any files when it is suspended.
 func CanSuspend(spec *v1alpha1.SandboxSpec) bool {
-	return HasWorkspace(&spec.Class) || spec.Class.HasSnapshots() && spec.Group == nil && SnapshotRefusal(spec) == ""
+	if HasWorkspace(&spec.Class) {
+		return true
+	}
+	return spec.Class.HasSnapshots() && spec.Group == nil && SnapshotRefusal(spec) == ""
 }
 
 // SuspensionRefusal returns why a Sandbox cannot be suspended; empty if it can.

@@ -45,15 +45,15 @@ func WithDefaults(class *v1alpha1.SandboxClassSpec) *v1alpha1.SandboxClassSpec {
 
 // withTmp returns a class's file system with a volume at /tmp. With full root, that would hide what the image has there.
 func withTmp(class *v1alpha1.SandboxClassSpec) *v1alpha1.Filesystem {
-	out := cmp.Or(class.Filesystem.DeepCopy(), &v1alpha1.Filesystem{})
 	isTmp := func(volume v1alpha1.ScratchVolume) bool { return path.Clean(volume.MountPath) == "/tmp" }
-	if class.FullRoot || slices.ContainsFunc(out.Scratch, isTmp) {
+	if class.FullRoot || class.Filesystem != nil && slices.ContainsFunc(class.Filesystem.Scratch, isTmp) {
 		return class.Filesystem
 	}
 	limit := *class.Resources.Limits.StorageEphemeral()
 	if limit.IsZero() {
 		limit = tmpLimit
 	}
+	out := cmp.Or(class.Filesystem.DeepCopy(), &v1alpha1.Filesystem{})
 	out.Scratch = append(out.Scratch, v1alpha1.ScratchVolume{ // last, because the first is the working folder
 		Name: v1alpha1.ReservedScratchName, MountPath: "/tmp", SizeLimit: limit, Medium: v1alpha1.ScratchMediumDisk,
 	})

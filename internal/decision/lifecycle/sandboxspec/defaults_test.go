@@ -44,6 +44,8 @@ func TestResolve_WritesTheDefaultsIntoTheCopy_UnlessTheClassHasChosen(t *testing
 func TestResolve_LeavesOutTheDefaults_ThatASandboxCannotHave(t *testing.T) {
 	const workspace = "filesystem: {workspace: {mountPath: /w}}, mounts: [{role: scratch}, {role: wiki}, {role: docs, access: ReadOnly}]"
 	const volume = "volumes: [{name: v, persistentVolumeClaim: v, mountPath: /v, access: "
+	inProject := Request{TargetPath: "a", Settings: v1alpha1.SandboxSettings{Project: "b"}}
+	inGroup := Request{Settings: v1alpha1.SandboxSettings{Group: &v1alpha1.SandboxGroup{}}}
 	mounting := func(role string) Request { return Request{Mount: v1alpha1.SandboxMount{Role: role}} }
 	for _, tt := range []struct {
 		fields                           string
@@ -56,11 +58,11 @@ func TestResolve_LeavesOutTheDefaults_ThatASandboxCannotHave(t *testing.T) {
 		{workspace, mounting(v1alpha1.MountRoleSession), false, true, true},
 		{workspace, mounting("docs"), false, true, true},
 		{workspace, mounting("wiki"), false, true, false},
-		{workspace + ", projects: {homePath: /h}", Request{TargetPath: "a", Settings: v1alpha1.SandboxSettings{Project: "b"}}, false, true, false},
+		{workspace + ", projects: {homePath: /h}", inProject, false, true, false},
 		{volume + "ReadOnly}]", Request{}, true, true, true},
 		{volume + "ReadWrite}]", Request{}, true, true, false},
 		{volume + "ReadWrite, optional: true}]", Request{}, true, true, true},
-		{"allowedSettings: {groups: true}", Request{Settings: v1alpha1.SandboxSettings{Group: &v1alpha1.SandboxGroup{}}}, true, true, false},
+		{"allowedSettings: {groups: true}", inGroup, true, true, false},
 	} {
 		class := copyOf(t, "{toolServer: {}, "+tt.fields+"}", tt.request, Environment{})
 		assert.Equal(t, tt.snapshots, class.HasSnapshots(), tt.fields)

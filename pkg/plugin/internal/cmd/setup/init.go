@@ -81,10 +81,12 @@ func NewInitCommand(f *cli.Factory) *cobra.Command {
 }
 
 func (o *initOptions) complete(cmd *cobra.Command, args []string) (err error) {
-	if o.named, err = namedValues(cmd.Flags()); err != nil {
+	o.named, err = namedValues(cmd.Flags())
+	if err != nil {
 		return err
 	}
-	switch isNamed := cmd.Flags().Changed("name"); {
+	isNamed := cmd.Flags().Changed("name")
+	switch {
 	case len(args) > 0 && isNamed:
 		return errors.New("give the name either as an argument or as --name")
 	case len(args) > 0:

@@ -50,12 +50,16 @@ func (o *initOptions) checkSnapshots(ctx context.Context, before, after *objects
 	}
 	var names []string
 	var cause string
+	lost := lostVolume(before, after)
 	for i := range snapshots.Items {
 		snapshot := &snapshots.Items[i]
 		isUsable := snapshot.Spec.AgentRuntimeRef.Name == o.name && !snapshot.Spec.Suspension &&
 			snapshot.DeletionTimestamp == nil && snapshot.Status.Phase != v1alpha1.SnapshotFailed &&
 			notRestorable(snapshot, before) == ""
-		if why := cmp.Or(notRestorable(snapshot, after), lostVolume(before, after)); isUsable && why != "" {
+		if !isUsable {
+			continue
+		}
+		if why := cmp.Or(notRestorable(snapshot, after), lost); why != "" {
 			names = append(names, cmp.Or(snapshot.Spec.Name, snapshot.Name))
 			cause = why
 		}

@@ -63,7 +63,6 @@ var options = []option{
 	{eachSandbox, "cpu-request", text, cpu.setRequest,
 		"The `CPUS` that are reserved for it. With the default, many fit on a node, and a busy node slows them down"},
 	{eachSandbox, "memory", text, memory.setLimit, "The `SIZE` of its memory"},
-	{"", "memory-request", text, memory.setRequest, ""},
 	{eachSandbox, "disk", text, disk.setLimit,
 		"The `SIZE` of all that it writes, apart from a workspace and data volumes"},
 	{"", "disk-request", text, disk.setRequest, ""},
@@ -142,7 +141,8 @@ func switchOf(field func(*class) *bool) setter {
 
 func userNamed(name string) setter {
 	return func(o *objects, value string) error {
-		switch has := o.hasUser(name); {
+		has := o.hasUser(name)
+		switch {
 		case value == on && !has:
 			o.spec().User = &v1alpha1.ClassUser{Name: name}
 		case value != on && has:
@@ -175,7 +175,8 @@ func setSnapshots(o *objects, value string) error {
 }
 
 func setWork(o *objects, value string) error {
-	switch has := o.spec().Projects != nil; {
+	has := o.spec().Projects != nil
+	switch {
 	case value == on && !has:
 		o.spec().Projects = &v1alpha1.ClassProjects{HomePath: sandboxHome}
 		o.declared().TargetPath = path.Join("folders", o.runtime.Name)

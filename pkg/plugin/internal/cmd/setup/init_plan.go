@@ -100,6 +100,7 @@ func newObjects(name string) (*objects, error) {
 		Enabled: true, ReleaseGrace: &metav1.Duration{Duration: 10 * time.Second},
 	}
 	o = o.clone()
+	o.spec().Resources.Requests[corev1.ResourceMemory] = usualMemoryRequest(o.spec())
 	return o, o.set(defaults)
 }
 
@@ -198,7 +199,9 @@ func (o *initOptions) edit(ctx context.Context, before *objects) (*objects, erro
 	if err := o.access.grant(ctx, o.reader, after, "", o.ErrOut); err != nil {
 		return nil, err
 	}
-	if after.spec().Evaluations && !before.spec().Evaluations && len(after.connections) == 0 && !o.noNetwork {
+	gainsEvaluations := after.spec().Evaluations && !before.spec().Evaluations
+	hasChosenNetwork := len(after.connections) > 0 || o.noNetwork
+	if gainsEvaluations && !hasChosenNetwork {
 		return nil, errors.New("--evaluations needs a choice of network, because most benchmarks download packages " +
 			"and score 0 without them: give --internet for all public hosts as in Docker, --allow with your mirrors, " +
 			"or --no-network")
@@ -211,7 +214,8 @@ func (o *initOptions) edit(ctx context.Context, before *objects) (*objects, erro
 func (o *initOptions) fitPool(all *objects) error {
 	isNamed := o.named["pool"] != ""
 	isUnusable := all.declared().TargetPath != "" || all.declared().Workspace != ""
-	switch limit := all.runtime.MaxConcurrent(); {
+	limit := all.runtime.MaxConcurrent()
+	switch {
 	case all.pool == nil:
 	case isUnusable && isNamed:
 		return errors.New("--pool cannot be combined with a project or a session's directory, because a sandbox " +

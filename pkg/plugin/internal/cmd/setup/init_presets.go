@@ -20,8 +20,7 @@ const on, off = "true", "false"
 // defaults are the values of a new runtime. Any other option is empty. The server's --snapshot-max-size has room for
 // a full disk.
 var defaults = values{
-	"image": "python:3.15-slim", "cpu": "1", "cpu-request": "50m", "memory": "2Gi", "memory-request": "64Mi",
-	"disk": "8Gi", "disk-request": "",
+	"image": "python:3.15-slim", "cpu": "1", "cpu-request": "50m", "memory": "2Gi", "disk": "8Gi", "disk-request": "",
 	"pool": "1", "max-sandboxes": "10", "idle-timeout": "30m", "gpu-resource": nvidiaGPU,
 }
 
@@ -76,7 +75,8 @@ func withImplied(named values, o *objects) (values, error) {
 	}
 	isOn := func(name string) bool { return isGiven(name) || all[name] == "" && o.has(name) }
 	for _, c := range conflicts {
-		if isOn(c.one) && isOn(c.other) && (isGiven(c.one) || isGiven(c.other)) {
+		isAskedFor := isGiven(c.one) || isGiven(c.other)
+		if isAskedFor && isOn(c.one) && isOn(c.other) {
 			return nil, fmt.Errorf("--%s and --%s cannot be combined, because %s: give only one of them, and if the "+
 				"runtime has the other, turn that off or choose another name", c.one, c.other, c.why)
 		}
